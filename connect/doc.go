@@ -62,5 +62,6 @@
 //   - Any other error makes the task FAILED. The worker restarts it as configured by restart.*.
 //   - A panic counts as such an error. On goroutines that a plugin starts, this requires [Guard].
 //
-// A task that keeps running although it drops, changes or delays data must report that in [Warnings].
+// A task that keeps running although it drops, changes or delays data must report that in [Warnings], not in
+// its log.
 package connect

@@ -13,6 +13,8 @@ type ConnectorContext struct {
 	Name   string
 	Config Config
 	Log    *slog.Logger
+	// Warnings receives problems that users must know about although the connector keeps running.
+	Warnings *Warnings
 	// Kafka are the client properties of the worker's Kafka cluster.
 	Kafka map[string]string
 	// Reconfigure makes the engine call Tasks again and restart the tasks if their configurations

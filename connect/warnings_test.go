@@ -4,10 +4,13 @@ package connect
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestWarningsAreLoggedOnceAndCounted(t *testing.T) {
@@ -32,14 +35,14 @@ func TestWarningsAreLoggedOnceAndCounted(t *testing.T) {
 
 func TestWarningsAreBounded(t *testing.T) {
 	w := NewWarnings(slog.New(slog.DiscardHandler))
-	for i := range 10 * maxWarnings {
+	for i := range 2 * keptPerKind {
 		w.Add("late", fmt.Sprint(i), "late", 1)
 	}
 	sum := int64(0)
 	for _, x := range w.List() {
 		sum += x.Count
 	}
-	if n := len(w.List()); n > maxWarnings+1 || sum != 10*maxWarnings {
+	if n := len(w.List()); n > listedPerKind+1 || sum != 2*keptPerKind {
 		t.Errorf("%d warnings with a total of %d", n, sum)
 	}
 	var none *Warnings
@@ -61,5 +64,62 @@ func TestPersistentWarningsHaveTheNewestCause(t *testing.T) {
 	}
 	if n := strings.Count(log.String(), "level=WARN"); n != 2 {
 		t.Errorf("%d messages were logged, want one for each cause:\n%s", n, &log)
+	}
+}
+
+func subjectsOf(w *Warnings) string {
+	var out []string
+	for _, x := range w.List() {
+		out = append(out, x.Subject)
+	}
+	return strings.Join(out, " ")
+}
+
+func TestEachKindOfWarningEndsWithItsCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWarnings(slog.New(slog.DiscardHandler))
+		want := func(when, subjects string) {
+			t.Helper()
+			if got := subjectsOf(w); got != subjects {
+				t.Errorf("%s: warnings about %q, want %q", when, got, subjects)
+			}
+		}
+		w.Add("a", "lost", "lost", 1)
+		w.Note("b", "incident", "over")
+		w.Check("c", "retried", "cannot write", errors.New("disk full"))
+		w.Replace("d", map[string]string{"t1": "x", "t2": "x"})
+		want("at first", "lost incident retried t1 t2")
+		since := w.List()[4].Since
+
+		<-time.After(10 * time.Minute)
+		w.Note("b", "incident", "over")
+		w.Check("c", "retried", "cannot write", nil)
+		w.Replace("d", map[string]string{"t2": "y", "t3": "x"})
+		<-time.After(10 * time.Minute)
+		want("ten minutes after the second incident", "lost incident t2 t3")
+		if x := w.List()[2]; x.Since != since || x.Message != "y" {
+			t.Errorf("a condition that stays is %+v", x)
+		}
+
+		<-time.After(10 * time.Minute)
+		w.Replace("d", nil)
+		want("at the end", "lost")
+	})
+}
+
+func TestManyWarningsOfOneKindHideNoOtherAndAreNamed(t *testing.T) {
+	w := NewWarnings(slog.New(slog.DiscardHandler))
+	for i := range listedPerKind + 2 {
+		w.Set("many", fmt.Sprintf("t%03d", i), "no key")
+	}
+	w.Set("rare", "slot", "lost")
+	all := w.List()
+	if rest := all[listedPerKind]; !strings.Contains(rest.Message, "t100, t101") || all[len(all)-1].Subject != "slot" {
+		t.Errorf("the last warnings are %+v", all[listedPerKind:])
+	}
+	w.Clear("many", "t100")
+	w.Clear("many", "t101")
+	if strings.Contains(subjectsOf(w), otherSubjects) {
+		t.Error("the sum of the rest stays although the rest is resolved")
 	}
 }

@@ -128,7 +128,8 @@ func (t *Task) describer(s *step) (connect.StateDescriber, func(), error) {
 		return byteDescriber{}, func() {}, nil
 	}
 	o := t.o
-	o.Log, o.warnings = slog.New(slog.DiscardHandler), &connect.Warnings{}
+	o.Log = slog.New(slog.DiscardHandler)
+	o.warnings = connect.NewWarnings(o.Log)
 	b := builder{o: &o, p: t.p}
 	fresh, _ := b.step(s.alias)
 	release := func() {
