@@ -31,6 +31,13 @@ func (s *Server) postSignal(ctx context.Context, h Herder, r *http.Request) (any
 	if err != nil {
 		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: err.Error()}
 	}
+	if hasFilter(dataText(q.Data)) {
+		c := callerOf(ctx)
+		c.need = change
+		if err := c.check(change, r.PathValue("name")); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.signal(ctx, h, r.PathValue("name"), connect.Signal{ID: q.ID, Type: q.Type, Data: dataText(q.Data)}); err != nil {
 		return nil, err
 	}
@@ -115,4 +122,26 @@ func dataText(data json.RawMessage) string {
 		return text // null is ""
 	}
 	return string(data)
+}
+
+// hasFilter reports whether the data of a signal has a filter. That is SQL which runs with the connector's credentials and
+// can read any table, so it needs the same right as a change of the configuration.
+func hasFilter(data string) bool {
+	var members struct {
+		One  nonEmpty `json:"additional-condition"`
+		Many nonEmpty `json:"additional-conditions"`
+	}
+	_ = json.Unmarshal([]byte(data), &members) // the connector refuses what is no JSON object
+	return bool(members.One || members.Many)
+}
+
+// nonEmpty is whether any occurrence of a JSON member has content.
+type nonEmpty bool
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *nonEmpty) UnmarshalJSON(text []byte) error {
+	if !slices.Contains([]string{"null", `""`, "[]"}, string(text)) {
+		*n = true
+	}
+	return nil
 }

@@ -119,6 +119,8 @@ type SourceInfo struct {
 	TxID       int64
 	LSN        lsn
 	LastCommit lsn
+	// Streamed is the position of the stream at a row of an incremental snapshot. It stands for LSN in the sequence.
+	Streamed lsn
 	// originName and originLSN are those of the replication origin; null for local changes.
 	originName connect.Value
 	originLSN  connect.Value
@@ -131,7 +133,7 @@ func (e *Emitter) sourceBlock(a *connect.Arena, o *SourceInfo, schema, table con
 	v := st.Values
 	v[sourceMillis] = connect.Int64(javanum.FloorDiv(o.Micros, 1000))
 	v[sourceSnapshot] = o.Snapshot
-	v[sourceSequence] = sequence(a, o.LastCommit, o.LSN)
+	v[sourceSequence] = sequence(a, o.LastCommit, max(o.LSN, o.Streamed))
 	v[sourceMicros] = connect.Int64(o.Micros)
 	v[sourceNanos] = connect.Int64(o.Micros * 1000)
 	v[sourceTableSpace], v[sourceTable] = schema, table

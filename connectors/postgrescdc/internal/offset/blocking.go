@@ -4,8 +4,8 @@ package offset
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 )
@@ -65,7 +65,9 @@ func (n *Blocking) stop(d *signalData) *Blocking {
 	}
 	next := &Blocking{Requests: slices.DeleteFunc(slices.Clone(n.Requests), func(r BlockingRequest) bool {
 		return slices.ContainsFunc(r.Tables, func(t string) bool {
-			return slices.ContainsFunc(d.Collections, func(c string) bool { return c == t || matchesTable(c, t) })
+			return slices.ContainsFunc(d.Collections, func(c string) bool {
+				return strings.EqualFold(unquoted(c), unquoted(t)) || exactly("(?i)"+c)(unquoted(t))
+			})
 		})
 	})}
 	if len(next.Requests) == 0 {
@@ -97,29 +99,21 @@ func (q *BlockingRequest) Equal(o *BlockingRequest) bool {
 
 // Choose returns the captured tables that are still to be read, and the expressions that match no table.
 func (q *BlockingRequest) Choose(tables []server.CapturedTable) (chosen []server.CapturedTable, without []string) {
+	meant := map[uint32]bool{}
+	for _, e := range q.Tables {
+		named := namedInAnyCase(e, tables)
+		if len(named) == 0 {
+			without = append(without, e)
+		}
+		for _, t := range named {
+			meant[t.ID] = true
+		}
+	}
 	finished := q.Finished.LSNs()
 	for _, t := range tables {
-		name := t.Name.String()
-		if _, read := finished[t.ID]; !read && !slices.Contains(q.Done, name) && slices.ContainsFunc(q.Tables, func(e string) bool { return matchesTable(e, name) }) {
+		if _, read := finished[t.ID]; meant[t.ID] && !read && !slices.Contains(q.Done, t.Name.String()) {
 			chosen = append(chosen, t)
 		}
 	}
-	for _, e := range q.Tables {
-		if !slices.ContainsFunc(tables, func(t server.CapturedTable) bool { return matchesTable(e, t.Name.String()) }) {
-			without = append(without, e)
-		}
-	}
 	return chosen, without
-}
-
-var wholeStatement = regexp.MustCompile(`(?is)^\s*(select|with|table)\s`)
-
-// StatementFor returns the SELECT statement or the condition that the request has for a table. In Debezium
-// 3.7 the filter of a blocking snapshot is always a statement.
-func (q *BlockingRequest) StatementFor(table string) (statement, condition string) {
-	f := FilterFor(q.Conditions, table, "")
-	if wholeStatement.MatchString(f) {
-		return f, ""
-	}
-	return "", f
 }

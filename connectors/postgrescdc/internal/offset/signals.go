@@ -3,6 +3,7 @@
 package offset
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,8 +11,6 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
 )
 
 // The types of signals.
@@ -61,31 +60,6 @@ type signalData struct {
 	Conditions  []Condition `json:"additional-conditions"`
 	Surrogate   string      `json:"surrogate-key"`
 	Message     string      `json:"message"`
-}
-
-// Condition restricts the rows of matching tables.
-type Condition struct {
-	Collection string `json:"data-collection"`
-	Filter     string `json:"filter"`
-}
-
-// FilterFor returns the filter of the first condition that matches a table, or otherwise if none does.
-func FilterFor(conditions []Condition, table, otherwise string) string {
-	for _, c := range conditions {
-		if matchesTable(c.Collection, table) {
-			return c.Filter
-		}
-	}
-	return otherwise
-}
-
-// matchesTable reports whether a table matches a name or regular expression of a signal.
-func matchesTable(expression, table string) bool {
-	if strings.EqualFold(expression, table) {
-		return true
-	}
-	re, err := pattern.Compile(expression)
-	return err == nil && re.MatchString(table)
 }
 
 // ParseSignal parses and validates a signal.
@@ -140,19 +114,19 @@ func (d *signalData) check(kind string) error {
 	if d.Surrogate != "" && d.Type == executeIncremental {
 		return errors.New("surrogate-key is not supported: tables are read by their primary key")
 	}
-	expressions := slices.Clone(d.Collections)
 	for i, name := range d.Collections {
 		d.Collections[i] = strings.TrimSpace(name)
-	}
-	for _, c := range d.Conditions {
-		expressions = append(expressions, c.Collection)
-	}
-	for _, e := range expressions {
-		if _, err := pattern.Compile(strings.TrimSpace(e)); err != nil {
+		if err := checkCollection(d.Collections[i]); err != nil {
 			return err
 		}
 	}
-	return nil
+	for i, c := range d.Conditions {
+		d.Conditions[i].Collection = strings.TrimSpace(c.Collection)
+		if err := cmp.Or(checkCollection(d.Conditions[i].Collection), checkFilter(c.Filter, d.Type)); err != nil {
+			return err
+		}
+	}
+	return checkFilter(d.Condition, d.Type)
 }
 
 // Apply returns the requests after a signal. message is the text of a log signal. With an error the
@@ -183,13 +157,4 @@ func (r Requests) Apply(s connect.Signal) (next Requests, message string, err er
 		message = d.Message
 	}
 	return next, message, err
-}
-
-// NearestTable returns the captured table with the most similar name to an expression that matches none.
-func NearestTable(expression string, tables []server.CapturedTable) string {
-	names := make([]string, len(tables))
-	for i, t := range tables {
-		names[i] = t.Name.String()
-	}
-	return connect.Nearest(strings.NewReplacer("[.]", ".", `\.`, ".").Replace(expression), names)
 }

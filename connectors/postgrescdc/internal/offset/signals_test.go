@@ -22,6 +22,8 @@ func TestSignals(t *testing.T) {
 		{"stop all but those of the snapshot", `{"tables":[{"name":"public.x","begun":true},{"name":"public.y"}],"after":["1"],"rows":3}`, SignalStop, ``, `{"tables":[{"name":"public.x","begun":true}],"after":["1"],"rows":3}`, ""},
 		{"stop one of the snapshot", `{"tables":[{"name":"public.x","begun":true}]}`, SignalStop, `{"data-collections":["public.x"]}`, `{"tables":[{"name":"public.x","begun":true}]}`, ""},
 		{"stop one", `{"tables":[{"name":"public.x"},{"name":"public.y"}],"after":["1"]}`, SignalStop, `{"data-collections":["public.x"]}`, `{"tables":[{"name":"public.y"}]}`, ""},
+		{"stop by a quoted name", `{"tables":[{"name":"public.X"},{"name":"public.x"}]}`, SignalStop, `{"data-collections":["public.\"X\""]}`, `{"tables":[{"name":"public.x"}]}`, ""},
+		{"stop in one case", `{"tables":[{"name":"public.X"},{"name":"public.x"}]}`, SignalStop, `{"data-collections":["public.x"]}`, `{"tables":[{"name":"public.X"}]}`, ""},
 		{"pause", `{"tables":[{"name":"public.x"}],"after":["1"]}`, SignalPause, ``, `{"tables":[{"name":"public.x"}],"after":["1"],"paused":true}`, ""},
 		{"resume", `{"tables":[{"name":"public.x"}],"paused":true}`, SignalResume, ``, `{"tables":[{"name":"public.x"}]}`, ""},
 		{"pause nothing", ``, SignalPause, ``, ``, ""},

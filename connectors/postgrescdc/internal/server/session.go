@@ -58,7 +58,7 @@ func guards(s *settings.Settings, r Role) string {
 	case RoleChunk:
 		statement = 0
 	}
-	return fmt.Sprintf(" -c row_security=off -c statement_timeout=%d -c idle_in_transaction_session_timeout=%d"+
+	return fmt.Sprintf(" -c standard_conforming_strings=on -c row_security=off -c statement_timeout=%d -c idle_in_transaction_session_timeout=%d"+
 		" -c tcp_keepalives_idle=60 -c tcp_keepalives_interval=10 -c tcp_keepalives_count=6", statement.Milliseconds(), idle.Milliseconds())
 }
 

@@ -48,7 +48,7 @@ func NewBlockingRun(s *settings.Settings, log *slog.Logger, sc *table.EnvelopeSc
 
 // export exports a snapshot and reads the tables in it.
 func (r *BlockingRun) export(ctx context.Context) error {
-	tables, err := r.findTables(ctx)
+	tables, filters, err := r.findTables(ctx)
 	if err != nil {
 		return err
 	}
@@ -62,22 +62,22 @@ func (r *BlockingRun) export(ctx context.Context) error {
 		return err
 	}
 	reader := NewReader(r.s, r.log, r.schemas, made, tables, r.metrics)
-	reader.request = &r.Request
+	reader.request, reader.filters = &r.Request, filters
 	r.Exported <- reader
 	wake(r.ready)
 	return reader.Run(ctx, repl)
 }
 
-// findTables returns the captured tables that the request names.
-func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, error) {
+// findTables returns the captured tables that the request names, and their filters.
+func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, map[string]string, error) {
 	conn, err := server.OpenSQL(ctx, r.s, server.RoleCatalog)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer server.CloseConn(conn.PgConn())
 	tables, err := server.CapturedTables(ctx, r.s, conn.PgConn())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	tables = slices.DeleteFunc(tables, func(t server.CapturedTable) bool {
 		return r.s.Filter.Signals(t.Name.Schema, t.Name.Table) || r.s.Publication.ViaRoot && t.Leaf
@@ -86,7 +86,7 @@ func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, e
 	for _, e := range without {
 		r.log.Warn("signal names a table that does not exist or is not captured", "id", r.Request.ID, "table", e, "nearest", offset.NearestTable(e, tables))
 	}
-	return chosen, nil
+	return chosen, offset.Filters(r.Request.Conditions, tables), nil
 }
 
 // mark records in the offset that a table has been started or finished.
@@ -102,7 +102,11 @@ func (r *Reader) mark(e *event.Emitter, table server.CapturedTable, done bool) {
 // custom returns the custom statement or condition of a table, "" for none.
 func (r *Reader) custom(t server.CapturedTable) (statement, condition string) {
 	if r.request != nil {
-		return r.request.StatementFor(t.Name.String())
+		filter := r.filters[t.Name.String()]
+		if offset.IsStatement(filter) {
+			return filter, ""
+		}
+		return "", filter
 	}
 	statement, _ = r.s.Statement(t.Name.Schema, t.Name.Table)
 	return statement, ""
@@ -113,10 +117,10 @@ func (r *Reader) from(t server.CapturedTable, conditions []string) string {
 	statement, condition := r.custom(t)
 	from := t.Source()
 	if statement != "" {
-		from = "(" + strings.TrimRight(strings.TrimSpace(statement), ";") + ") custom"
+		from = bracketed(statement) + " custom"
 	}
 	if condition != "" {
-		conditions = append(slices.Clone(conditions), "("+condition+")")
+		conditions = append(slices.Clone(conditions), bracketed(condition))
 	}
 	if len(conditions) == 0 {
 		return from

@@ -4,6 +4,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,6 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
-	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 	"github.com/connectd/connectd/internal/backoff"
 )
@@ -151,19 +151,14 @@ func (r *ChunkReader) open(ctx context.Context) error {
 
 // resolve returns the captured tables that match a pattern.
 func (r *ChunkReader) resolve(ctx context.Context, t offset.IncrementalTable) ([]offset.IncrementalTable, error) {
-	re, err := pattern.Compile(t.Name)
-	if err != nil {
-		return nil, err
-	}
 	tables, err := server.CapturedTables(ctx, r.s, r.conn.PgConn())
 	if err != nil {
 		return nil, err
 	}
-	out := []offset.IncrementalTable{}
-	for _, c := range tables {
-		name := c.Name.String()
-		if (re.MatchString(name) || name == t.Name) && !r.s.Filter.Signals(c.Name.Schema, c.Name.Table) {
-			out = append(out, offset.IncrementalTable{Name: name, Filter: offset.FilterFor(t.Conditions, name, t.Filter)})
+	out, filters := []offset.IncrementalTable{}, offset.Filters(t.Conditions, tables)
+	for _, c := range offset.Named(t.Name, tables) {
+		if name := c.Name.String(); !r.s.Filter.Signals(c.Name.Schema, c.Name.Table) {
+			out = append(out, offset.IncrementalTable{Name: name, Filter: cmp.Or(filters[name], t.Filter)})
 		}
 	}
 	if len(out) == 0 {
@@ -235,6 +230,9 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	if err := r.planTable(ctx, c, tables[at]); err != nil {
 		return err
 	}
+	if err := checkFilter(ctx, conn, tables[at], t.Filter); err != nil {
+		return err
+	}
 	var rows bytes.Buffer
 	size := r.width.next(r.s.Snapshot, n)
 	if _, err := conn.CopyTo(ctx, &rows, r.statement(c.Plan, tables[at], n, size, c.published.Conditions())); err != nil {
@@ -243,7 +241,7 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	c.rows = rows.Bytes()
 	c.index(size)
 	r.width = chunkWidth{table: t.Name, rows: len(c.keys), bytes: len(c.rows)}
-	return server.Run(ctx, conn, "COMMIT")
+	return server.Run(ctx, conn, "ROLLBACK") // nothing that a filter did outlasts the chunk
 }
 
 // readWatermark sets the high watermark of the transaction's snapshot and the transactions running in it.
@@ -326,7 +324,7 @@ func (r *ChunkReader) statement(plan *table.Plan, t server.CapturedTable, n *off
 		conditions = append(conditions, "("+strings.Join(keys, ", ")+") > ("+strings.Join(values, ", ")+")")
 	}
 	if filter := n.Tables[0].Filter; filter != "" {
-		conditions = append(conditions, "("+filter+")")
+		conditions = append(conditions, bracketed(filter))
 	}
 	sql := "COPY (SELECT " + strings.Join(columns, ", ") + " FROM " + t.Source()
 	if len(conditions) > 0 {
@@ -383,7 +381,7 @@ func (w *Chunk) Write(e *event.Emitter, b *connect.Batch) bool {
 			w.finish(e)
 		}
 		rows.split()
-		o := event.SourceInfo{Snapshot: event.SnapshotIncremental, Micros: e.Now().UnixMicro(), LastCommit: e.Offset.LastCommit}
+		o := event.SourceInfo{Snapshot: event.SnapshotIncremental, Micros: e.Now().UnixMicro(), LastCommit: e.Offset.LastCommit, Streamed: cmp.Or(e.Offset.LastCommit, e.Offset.End)}
 		c.Plan = e.ReadRow(e.Relations.Planner, c.Plan, rows.tuple, rows.held, &o)
 	}
 	w.finish(e)

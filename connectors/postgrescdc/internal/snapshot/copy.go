@@ -43,6 +43,8 @@ type Reader struct {
 	ChangesFrom lsn
 	// request is nil unless a signal has asked for the snapshot.
 	request *offset.BlockingRequest
+	// filters are those of the request, by name of table.
+	filters map[string]string
 	Ready   chan struct{}
 
 	// jobs is written by Run before listed is closed, and only read afterwards.

@@ -73,6 +73,9 @@ func (r *Reader) turn(ctx context.Context, conn *pgconn.PgConn, j *job) (string,
 	if err := r.planTable(ctx, j, restrict); err != nil {
 		return "", err
 	}
+	if err := r.checkCustom(ctx, conn, t); err != nil {
+		return "", err
+	}
 	return r.copyStatement(t, j.plan, append(restrict.Conditions(), j.conditions...)), nil
 }
 
