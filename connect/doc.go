@@ -57,9 +57,10 @@
 //   - [Record].Err, or an error of a transform, predicate or converter, concerns one record. Everything that
 //     the record has emitted and written to state is rolled back. errors.tolerance decides whether the
 //     record goes to the dead letter queue or the task becomes FAILED. A [DataError] adds details.
-//   - After a [RetriableError] the engine repeats the call with a delay. The batch of a Poll that returned
-//     one is discarded: return the records that have been read first, and the error from the next Poll.
-//   - Any other error makes the task FAILED. The worker restarts it as configured by restart.*.
+//   - A [RetriableError] is an outage, and no record is at fault: the task waits with a warning and repeats the
+//     call. The batch of a Poll that returned one is discarded: return the records that have been read first, and
+//     the error from the next Poll.
+//   - A [FatalError], and any other error, makes the task FAILED. The worker restarts it as configured by restart.*.
 //   - A panic counts as such an error. On goroutines that a plugin starts, this requires [Guard].
 //
 // A task that keeps running although it drops, changes or delays data must report that in [Warnings], not in

@@ -26,8 +26,8 @@ const (
 )
 
 // RetriableError is a failure that may be temporary, such as a timeout or a server that is
-// unreachable. The engine repeats the call as configured by errors.retry.timeout and
-// errors.retry.delay.max.ms, and then treats the error as permanent.
+// unreachable. It means that no record is at fault. The task waits with a warning and repeats the call until it
+// succeeds, whatever errors.tolerance says. Only Start is given up, after errors.retry.timeout.
 type RetriableError struct {
 	Err error
 	// After is the delay that the remote side has asked for; 0 leaves the delay to the engine.
@@ -55,10 +55,27 @@ func IsRetriable(err error) bool {
 	return errors.As(err, &r)
 }
 
+// FatalError is a failure of a converter or transform that is not the fault of the record and does not pass by itself,
+// such as credentials that a server rejects. The task fails, whatever errors.tolerance says, and is restarted as
+// configured by restart.*.
+type FatalError struct{ Err error }
+
+// Error returns the text of the wrapped error.
+func (e *FatalError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the wrapped error.
+func (e *FatalError) Unwrap() error { return e.Err }
+
+// IsFatal reports whether err is or wraps a [FatalError].
+func IsFatal(err error) bool {
+	var f *FatalError
+	return errors.As(err, &f)
+}
+
 // DataError means that one record cannot be processed, whatever is retried. The engine applies
 // errors.tolerance: the record is skipped, and reported to the dead letter queue if there is one,
 // or the task fails. Every error of a transform, predicate or converter is handled this way, and so
-// is [Record].Err; a DataError only adds details.
+// is [Record].Err, unless it wraps a [RetriableError] or a [FatalError]; a DataError only adds details.
 type DataError struct {
 	// Class is the Java exception class for the header __connect.errors.exception.class.name. The
 	// default is org.apache.kafka.connect.errors.DataException.

@@ -102,6 +102,8 @@ type TransformContext struct {
 	Log       *slog.Logger
 	// Warnings receives problems that users must know about although the task keeps running.
 	Warnings *Warnings
+	// Stopping ends when the task is stopped, and with it the requests to other systems. It can be nil.
+	Stopping context.Context
 	// Offline means that the instance only serves to validate its configuration. It will not
 	// process records and must not access other systems.
 	Offline bool
@@ -135,6 +137,8 @@ type ConverterContext struct {
 	Log    *slog.Logger
 	// Warnings receives problems that users must know about although the task keeps running.
 	Warnings *Warnings
+	// Stopping ends when the task is stopped, and with it the requests to other systems. It can be nil.
+	Stopping context.Context
 }
 
 // ConverterPlugin describes a converter for keys and values (New), for headers (NewHeader), or for

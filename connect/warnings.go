@@ -49,7 +49,8 @@ type Warning struct {
 //
 //   - A condition holds for as long as its cause does: [Warnings.Set] and [Warnings.Clear], [Warnings.Check] for an
 //     operation that is retried, and [Warnings.Replace] for all subjects of a periodic check.
-//   - Data that was lost or changed stays so, and so does its warning: [Warnings.Add].
+//   - Data that was lost or changed stays so, and so does its warning, also if the task is restarted automatically:
+//     [Warnings.Add].
 //   - An incident that is over and has lost nothing is shown for a while: [Warnings.Note].
 //
 // All methods are safe for concurrent use. A nil *Warnings ignores everything. They take a lock: call them once for a
@@ -66,6 +67,7 @@ type raised struct {
 	Warning
 	expires time.Time // zero if it does not
 	logged  bool
+	added   bool // by Add
 }
 
 // NewWarnings returns an empty collection, which writes each new warning to log.
@@ -84,7 +86,8 @@ func (w *Warnings) Add(kind, subject, message string, n int64) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.raise(kind, subject, message).Count += n
+	x := w.raise(kind, subject, message)
+	x.Count, x.added = x.Count+n, true
 }
 
 // Set raises a condition. If it is up already, it gets the new message, since the cause may have changed.
@@ -145,6 +148,30 @@ func (w *Warnings) Clear(kind, subject string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.resolve(kind, subject)
+}
+
+// Inherit takes over what an earlier attempt has reported by Add and Note, which a restart does not undo. It leaves out
+// conditions: the new attempt raises those that still hold. The engine calls it.
+func (w *Warnings) Inherit(earlier *Warnings) {
+	if w == nil || earlier == nil || w == earlier {
+		return
+	}
+	earlier.mu.Lock()
+	defer earlier.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for kind, all := range earlier.kinds {
+		for subject, x := range all {
+			if !x.added && x.expires.IsZero() {
+				continue
+			}
+			if w.kinds[kind] == nil {
+				w.kinds[kind] = map[string]*raised{}
+			}
+			kept := *x
+			w.kinds[kind][subject] = &kept
+		}
+	}
 }
 
 // List returns the warnings that are up, ordered by kind and subject. After the first 100 of a kind, one warning with the

@@ -123,3 +123,17 @@ func TestManyWarningsOfOneKindHideNoOtherAndAreNamed(t *testing.T) {
 		t.Error("the sum of the rest stays although the rest is resolved")
 	}
 }
+
+func TestInheritKeepsLossesAndNotesButNoConditions(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	earlier, w := NewWarnings(log), NewWarnings(log)
+	earlier.Add("lost", "t", "gone", 3)
+	earlier.Note("noted", "t", "over")
+	earlier.Set("waiting", "t", "now")
+	w.Inherit(earlier)
+	w.Add("lost", "t", "more", 1)
+	got := w.List()
+	if len(got) != 2 || got[0].Kind != "lost" || got[0].Count != 4 || got[1].Kind != "noted" {
+		t.Errorf("the warnings are %+v", got)
+	}
+}

@@ -131,6 +131,7 @@ func (d *diagnosis) connector(s worker.Status) {
 	case "UNASSIGNED":
 		d.idle("connector "+s.Name+" is UNASSIGNED", "No worker is running it. Its last worker, "+s.Connector.WorkerID+", has stopped: start it again, or restart this one.")
 	}
+	d.warnings("connector "+s.Name, s.Connector.Warnings)
 	for _, t := range s.Tasks {
 		name := fmt.Sprintf("%s, task %d", s.Name, t.ID)
 		switch t.State {
@@ -138,7 +139,7 @@ func (d *diagnosis) connector(s worker.Status) {
 			d.failed(name+" is FAILED", t.Trace)
 		case "UNASSIGNED", "RESTARTING":
 			if s.Connector.State == "RUNNING" {
-				d.idle(name+" is "+t.State, "It is not processing records yet. Its warnings or the log say what it is waiting for.")
+				d.idle(name+" is "+t.State, "It is not processing records yet. The warnings say what it is waiting for.")
 			}
 		}
 		d.warnings(name, t.Warnings)

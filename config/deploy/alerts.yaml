@@ -66,7 +66,7 @@ groups:
           summary: "The replication slot of connector {{ $labels.connector }} retains {{ $value | humanize1024 }}B of WAL"
           action: "The disk of the database server fills up. Get the connector to run, or drop the slot if it is not needed."
       - alert: ConnectdWarning
-        expr: connectd_task_warnings > 0 or connectd_worker_warnings > 0
+        expr: connectd_task_warnings > 0 or connectd_connector_warnings > 0 or connectd_worker_warnings > 0
         for: 5m
         labels: {severity: info}
         annotations:

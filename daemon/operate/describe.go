@@ -97,7 +97,7 @@ func (d *description) text(name string) string {
 	connector := d.Status.Connector
 	field("Name", name)
 	field("Class", strings.TrimSpace(connect.SimpleName(d.Config["connector.class"])+" "+connector.Version)+", "+cmp.Or(d.Status.Type, "unknown type"))
-	field("State", state(connector))
+	field("State", state(connector.InstanceStatus))
 	if d.Pipeline != nil {
 		field("Reads", d.Pipeline.From)
 		field("Writes", d.Pipeline.To)
@@ -111,6 +111,9 @@ func (d *description) text(name string) string {
 	}
 	field("Topics", strings.Join(d.Topics, ", "))
 	d.failures(&out, name)
+	for _, w := range connector.Warnings {
+		fmt.Fprintf(&out, "\nwarning: %s: %s\n", w.Subject, w.Message)
+	}
 	d.tasks(&out)
 	d.steps(&out)
 	if len(d.Offsets) > 0 {
@@ -171,7 +174,7 @@ func (d *description) failures(out *strings.Builder, name string) {
 			shown = append(shown, why)
 		}
 	}
-	show("The connector", d.Status.Connector)
+	show("The connector", d.Status.Connector.InstanceStatus)
 	for _, t := range d.Status.Tasks {
 		show(fmt.Sprintf("Task %d", t.ID), t.InstanceStatus)
 	}

@@ -321,7 +321,7 @@ func (f *Fetcher) backOff(tp TopicPartition, now time.Time, err error) time.Dura
 	p.refresh, p.retryAt = true, now.Add(d)
 	if !p.warned && f.opts.Warnings != nil && now.Sub(p.failing) > unreadableAfter && f.c.Unreachable() == nil {
 		p.warned = true
-		f.opts.Warnings.Add(warnUnreadable, partitionName(tp), fmt.Sprintf("The partition could not be read for more than %v although the cluster responds: %v", unreadableAfter, err), 1)
+		f.opts.Warnings.Set(warnUnreadable, partitionName(tp), fmt.Sprintf("The partition could not be read for more than %v although the cluster responds: %v", unreadableAfter, err))
 	}
 	return d
 }

@@ -29,7 +29,7 @@ func (m *Missing) Update(w *connect.Warnings, now []string) {
 	}
 	for _, name := range now {
 		if !slices.Contains(*m, name) {
-			w.Add(WarnTopicMissing, name, "The topic does not exist; it is read as soon as it is created.", 1)
+			w.Set(WarnTopicMissing, name, "The topic "+name+" does not exist; it is read as soon as it is created.")
 		}
 	}
 	*m = now

@@ -90,7 +90,7 @@ func (c *Cluster) Warn(w *connect.Warnings) (stop func()) {
 			w.Clear(WarnUnreachable, brokers)
 			return
 		}
-		w.Add(WarnUnreachable, brokers, "Nothing is read or written until the cluster responds: "+err.Error(), 1)
+		w.Set(WarnUnreachable, brokers, "Nothing is read or written until the cluster responds: "+err.Error())
 	})
 }
 

@@ -24,6 +24,8 @@ type Registry struct {
 	prom  *prometheus.Registry
 
 	warnings *connect.Warnings // of the worker itself
+	// ofConnectors returns the warnings about connectors, by name.
+	ofConnectors func() map[string][]connect.Warning
 }
 
 type taskID struct {
@@ -37,6 +39,23 @@ func NewRegistry(w *connect.Warnings) *Registry {
 	r := &Registry{tasks: map[taskID]*Task{}, prom: prometheus.NewRegistry(), warnings: w}
 	r.prom.MustRegister(r, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
+}
+
+// SetConnectorWarnings sets the function that returns the warnings about connectors, by name.
+func (r *Registry) SetConnectorWarnings(f func() map[string][]connect.Warning) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ofConnectors = f
+}
+
+func (r *Registry) connectorWarnings() map[string][]connect.Warning {
+	r.mu.Lock()
+	f := r.ofConnectors
+	r.mu.Unlock()
+	if f == nil {
+		return nil
+	}
+	return f()
 }
 
 // Task returns the counters of a task, creating them on the first call. They survive restarts of the task.
@@ -97,6 +116,7 @@ func (r *Registry) Describe(out chan<- *prometheus.Desc) {
 	}
 	out <- statusDesc
 	out <- warningsDesc
+	out <- connectorWarningsDesc
 	out <- workerWarningsDesc
 	out <- connectorCount
 	out <- taskCount
@@ -105,6 +125,9 @@ func (r *Registry) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (r *Registry) Collect(out chan<- prometheus.Metric) {
 	collectWarnings(out, workerWarningsDesc, r.warnings.List(), nil)
+	for name, all := range r.connectorWarnings() {
+		collectWarnings(out, connectorWarningsDesc, all, []string{name})
+	}
 	tasks := r.snapshot()
 	byConnector := map[string][]*Task{}
 	for _, t := range tasks {
@@ -146,11 +169,11 @@ func collectReported(out chan<- prometheus.Metric, all []connect.Metric, labels 
 
 // collectWarnings sends the number of occurrences of each kind of warning.
 func collectWarnings(out chan<- prometheus.Metric, desc *prometheus.Desc, all []connect.Warning, labels []string) {
-	for i := 0; i < len(all); {
-		kind, sum := all[i].Kind, int64(0)
-		for ; i < len(all) && all[i].Kind == kind; i++ {
-			sum += all[i].Count
-		}
+	sums := map[string]int64{}
+	for _, w := range all {
+		sums[w.Kind] += w.Count
+	}
+	for kind, sum := range sums {
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(sum), append(slices.Clone(labels), kind)...)
 	}
 }

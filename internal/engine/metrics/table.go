@@ -160,6 +160,9 @@ var (
 	warningsDesc = prometheus.NewDesc("connectd_task_warnings",
 		"Occurrences of each kind of warning since the task started; absent once resolved. GET /connectors/{name}/status has the details.",
 		[]string{"connector", "task", "kind"}, nil)
+	connectorWarningsDesc = prometheus.NewDesc("connectd_connector_warnings",
+		"Occurrences of each kind of warning about a connector itself; absent once resolved. GET /connectors/{name}/status has the details.",
+		[]string{"connector", "kind"}, nil)
 	workerWarningsDesc = prometheus.NewDesc("connectd_worker_warnings",
 		"Occurrences of each kind of warning about the worker or the embedded broker; absent once resolved. GET /health has the details.",
 		[]string{"kind"}, nil)

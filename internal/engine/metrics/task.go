@@ -66,8 +66,10 @@ type Task struct {
 	transforms transforms
 }
 
-// SetWarnings sets the warnings of the task's current attempt.
-func (t *Task) SetWarnings(w *connect.Warnings) { t.warnings.Store(w) }
+// SetWarnings sets the warnings of the task's current attempt, and returns those of the previous one.
+func (t *Task) SetWarnings(w *connect.Warnings) (previous *connect.Warnings) {
+	return t.warnings.Swap(w)
+}
 
 // Warnings returns the warnings of the task's current attempt; nil if there are none.
 func (t *Task) Warnings() []connect.Warning { return t.warnings.Load().List() }

@@ -132,7 +132,7 @@ func gather[T any](ctx context.Context, s *Server, h Herder, peers []string, pat
 				_ = body.Close()
 			}
 			if err != nil && s.peers.unlogged(peer) {
-				s.o.Log.Warn("the response lacks what another worker knows", "worker", workerID(peer), "path", path, "error", err)
+				s.o.Log.Info("the response lacks what another worker knows", "worker", workerID(peer), "path", path, "error", err)
 			}
 			if err != nil {
 				return

@@ -56,6 +56,7 @@ func (s *Server) expanded(ctx context.Context, h Herder, names []string, status,
 		if status {
 			st, err = h.Status(name)
 			addReports(h, name, st.Tasks, others)
+			addConnectorWarnings(&st, others)
 		}
 		if info && err == nil {
 			details, err = s.infos.get(h, name)

@@ -4,8 +4,10 @@ package rest
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -25,11 +27,28 @@ func (s *Server) getStatus(ctx context.Context, h Herder, r *http.Request) (any,
 	if err != nil {
 		return nil, err
 	}
-	if peers := owners(h, st.Tasks); len(h.Peers()) > 0 {
-		all := gather[reports](ctx, s, h, peers, "reports?connector="+url.QueryEscape(st.Name))
+	if len(h.Peers()) > 0 {
+		all := gather[reports](ctx, s, h, involved(h, st), "reports?connector="+url.QueryEscape(st.Name))
 		addReports(h, st.Name, st.Tasks, all)
+		addConnectorWarnings(&st, all)
 	}
 	return st, nil
+}
+
+// involved returns the other workers that have the instance, tasks or standby copies of a connector.
+func involved(h Herder, st worker.Status) []string {
+	withTasks := owners(h, st.Tasks)
+	return slices.DeleteFunc(slices.Clone(h.Peers()), func(url string) bool {
+		id := workerID(url)
+		return id != st.Connector.WorkerID && !slices.Contains(st.Standby, id) && !slices.Contains(withTasks, url)
+	})
+}
+
+// addConnectorWarnings adds the warnings that other workers have about the connector itself.
+func addConnectorWarnings(st *worker.Status, all map[string]reports) {
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		st.Connector.Warnings = append(st.Connector.Warnings, all[id][st.Name][worker.OfConnector].Warnings...)
+	}
 }
 
 func (s *Server) getTaskStatus(ctx context.Context, h Herder, r *http.Request) (any, error) {

@@ -25,6 +25,7 @@ const stoppedWorker = "http://127.0.0.1:1/"
 // Status has a task on each member.
 func (m *member) Status(name string) (worker.Status, error) {
 	st := worker.Status{Name: name}
+	st.Connector.Warnings = m.Reports(name)[name][worker.OfConnector].Warnings
 	for i, url := range m.urls() {
 		st.Tasks = append(st.Tasks, worker.TaskStatus{ID: i, InstanceStatus: worker.InstanceStatus{State: "RUNNING", WorkerID: workerID(url)}})
 		if url == m.url {
@@ -59,6 +60,7 @@ func (m *member) Reports(name string) map[string]map[int]worker.TaskReport {
 		for i, other := range m.members {
 			if other == m && (name == "" || name == c) {
 				out[c] = map[int]worker.TaskReport{i: {Metrics: map[string]float64{"n": float64(i + 10*k)}, Warnings: []connect.Warning{{Kind: "k"}}}}
+				out[c][worker.OfConnector] = worker.TaskReport{Warnings: []connect.Warning{{Kind: "own"}}}
 			}
 		}
 	}
@@ -98,6 +100,11 @@ func TestStatusOfTasksElsewhere(t *testing.T) {
 		if got := describe(all["a"].Status.Tasks) + describe(all["b"].Status.Tasks); len(all) != 2 || all["b"].Info.Name != "b" ||
 			got != "0 0k 1 1k 2 2k 3 0worker_unreachable 0 10k 1 11k 2 12k 3 0worker_unreachable " {
 			t.Errorf("worker %d returns the list %s", i, got)
+		}
+		for _, st := range []worker.Status{get[worker.Status](t, m[i].url+"/connectors/b/status"), *all["b"].Status} {
+			if len(st.Connector.Warnings) != len(m) {
+				t.Errorf("worker %d returns the warnings %v about the connector, want one of each worker", i, st.Connector.Warnings)
+			}
 		}
 	}
 }

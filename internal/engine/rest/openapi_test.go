@@ -129,7 +129,7 @@ var operations = map[string]operation{
 
 // schemaNames are the names of schemas that differ from those of the Go types: those of Kafka Connect.
 var schemaNames = map[string]string{
-	"Info": "ConnectorInfo", "Status": "ConnectorStateInfo", "InstanceStatus": "ConnectorState", "TaskStatus": "TaskState", "TaskID": "ConnectorTaskId",
+	"Info": "ConnectorInfo", "Status": "ConnectorStateInfo", "ConnectorStatus": "ConnectorState", "TaskStatus": "TaskState", "TaskID": "ConnectorTaskId",
 	"TaskConfig": "TaskInfo", "Definition": "ConfigKeyInfo", "ConfigValue": "ConfigValueInfo", "pluginEntry": "PluginInfo", "levelBody": "LoggerLevel",
 	"errorBody": "ErrorMessage", "workerInfo": "ServerInfo", "workerHealth": "WorkerStatus",
 }

@@ -122,8 +122,8 @@ func (b *builder) rules(kind connect.PluginKind) {
 	}
 	b.client(b.o.Worker.Producer, producerOverride)
 	for _, key := range connect.Unresolved(b.o.Config) {
-		b.o.warnings.Add(PlaceholderUnresolved, key, "The value of "+key+" contains a placeholder ${provider:key} that no config provider resolved. "+
-			"It is used literally. Set the value, or add the provider to config.providers of the worker.", 1)
+		b.o.warnings.Set(PlaceholderUnresolved, key, "The value of "+key+" contains a placeholder ${provider:key} that no config provider resolved. "+
+			"It is used literally. Set the value, or add the provider to config.providers of the worker.")
 	}
 }
 

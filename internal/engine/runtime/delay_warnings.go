@@ -35,7 +35,7 @@ func (t *Task) warnDelayed(kind, subject string, after time.Duration, text func(
 		defer mu.Unlock()
 		if !over {
 			warned = true
-			t.o.warnings.Add(kind, subject, text(), 1)
+			t.o.warnings.Set(kind, subject, text())
 		}
 	})
 	return func() {

@@ -70,7 +70,7 @@ func planDryRun(ctx context.Context, o TaskOptions) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dryRunConnect)
 	defer cancel()
 	c := t.p.source.New()
-	err = c.Start(ctx, connect.ConnectorContext{Name: o.Connector, Config: t.p.plugin, Log: t.o.Log, Kafka: o.Worker.Common, Reconfigure: func() {}, Fail: func(error) {}, DryRun: true})
+	err = c.Start(ctx, connect.ConnectorContext{Name: o.Connector, Config: t.p.plugin, Log: t.o.Log, Warnings: t.o.warnings, Kafka: o.Worker.Common, Reconfigure: func() {}, Fail: func(error) {}, DryRun: true})
 	var tasks []map[string]string
 	if err == nil {
 		tasks, err = c.Tasks(ctx, 1)

@@ -60,6 +60,8 @@ type TaskOptions struct {
 
 	// Warnings were found before the task was created. The task reports them with its own.
 	Warnings []connect.Warning
+	// Retried says that the task is restarted automatically. It keeps the warnings about lost data that Metrics has.
+	Retried bool
 	// Offline says that the task is created only to validate its configuration, and will not run.
 	Offline bool
 

@@ -56,9 +56,11 @@ func NewTask(o TaskOptions) (*Task, error) {
 		kind = metrics.Sink
 	}
 	o.Metrics.SetKind(kind)
-	o.Metrics.SetWarnings(o.warnings)
+	if previous := o.Metrics.SetWarnings(o.warnings); o.Retried {
+		o.warnings.Inherit(previous)
+	}
 	for _, w := range o.Warnings {
-		o.warnings.Add(w.Kind, w.Subject, w.Message, 1)
+		o.warnings.Set(w.Kind, w.Subject, w.Message)
 	}
 	limit := o.Worker.ConnectorMemory
 	if !p.framework.IsNull(keyMemory) {

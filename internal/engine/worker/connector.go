@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/trace"
@@ -20,6 +21,7 @@ type connector struct {
 	w        *Worker
 	name     string
 	log      *slog.Logger
+	warnings connectorWarnings
 	restarts []topics.Restart
 	// taskRestarts are requests to restart single tasks, by number.
 	taskRestarts []int
@@ -61,6 +63,7 @@ func newConnector(w *Worker, name string) *connector {
 		w: w, name: name, log: w.log.With("connector", name), pokes: make(chan struct{}, 1), ends: make(chan taskEnd, 16), removed: make(chan struct{}),
 		taps: &trace.Taps{}, live: map[int]bool{}, tasks: map[int]*task{}, fenced: map[int]time.Time{}, instance: instance{replanned: make(chan struct{}, 1), failures: make(chan error, 1)},
 	}
+	c.warnings.Warnings = connect.NewWarnings(c.log)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -132,6 +135,9 @@ func (c *connector) reconcile(s topics.ConnectorState) {
 	if leads != c.led {
 		c.led, c.generation = leads, c.w.generation()
 	}
+	if s.Target != topics.Stopped || !leads {
+		c.warnings.Clear(warnTasksNotRemoved, c.name)
+	}
 	if s.Target == topics.Stopped {
 		c.toStopped(s, leads)
 		return
@@ -162,11 +168,12 @@ func (c *connector) toStopped(s topics.ConnectorState, leads bool) {
 	}
 	if len(s.Tasks) > 0 {
 		if err := c.w.config.PutTasks(c.ctx, c.name, nil); err != nil {
-			c.log.Warn("failed to remove task configurations; retrying", "error", err)
+			c.warnings.Check(warnTasksNotRemoved, c.name, "The connector is not STOPPED yet, since the config topic cannot be written. The worker keeps trying", err)
 			c.retryAt = c.w.o.Now().Add(time.Second)
 			return
 		}
 	}
+	c.warnings.Clear(warnTasksNotRemoved, c.name)
 	if c.tasksEnded() {
 		c.writeConnectorStatus(topics.StateStopped, "")
 	}
@@ -185,6 +192,7 @@ func (c *connector) remove() (ended bool) {
 		return false
 	}
 	c.pending = pendingWrites{}
+	c.warnings.Replace(warnStatusNotWritten, nil)
 	c.put("connector", func(ctx context.Context) error { return c.w.status.DeleteConnector(ctx, c.name) })
 	c.put("topics", func(ctx context.Context) error { return c.w.status.DeleteTopics(ctx, c.name) })
 	return true
@@ -211,9 +219,9 @@ func (c *connector) shutdown() {
 	}
 }
 
-// report logs a failed status update.
+// report logs a status update that has failed while the worker stops.
 func (c *connector) report(err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		c.log.Warn("failed to write status", "error", err)
+		c.log.Info("the last status was not written", "error", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 const (
 	warnKafkaUnavailable  = "kafka_unavailable"
 	warnBrokerUnavailable = "broker_unavailable"
+	warnSessionKey        = "session_key_not_written"
 	warnTopicsShared      = "internal_topics_shared"
 )
 
@@ -56,9 +57,9 @@ func (w *Worker) watch(status *topics.Status) {
 		case away == nil:
 			w.o.Warnings.Clear(kind, where)
 		case broker == "":
-			w.o.Warnings.Add(kind, where, "No data flows: "+away.Error()+". Connectors resume automatically once a broker is available.", 1)
+			w.o.Warnings.Set(kind, where, "No data flows: "+away.Error()+". Connectors resume automatically once a broker is available.")
 		default:
-			w.o.Warnings.Add(kind, where, "The broker refuses connections: "+away.Error()+". Tasks wait for the partitions and groups that it is responsible for, and resume automatically once it is back or others have taken over.", 1)
+			w.o.Warnings.Set(kind, where, "The broker refuses connections: "+away.Error()+". Tasks wait for the partitions and groups that it is responsible for, and resume automatically once it is back or others have taken over.")
 		}
 	})
 	w.closers = append(w.closers, stop)

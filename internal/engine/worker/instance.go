@@ -82,6 +82,7 @@ func (c *connector) start(s topics.ConnectorState) error {
 	c.plugin = instance
 	return instance.Start(c.ctx, connect.ConnectorContext{
 		Name: c.name, Config: cfg, Log: connect.RedactingLogger(c.log, c.hidden().hide), Kafka: c.w.o.Settings.Common,
+		Warnings: c.warnings.forInstance(c.log, c.hidden().hide),
 		Reconfigure: func() {
 			select {
 			case c.replanned <- struct{}{}:
@@ -227,7 +228,8 @@ func (c *connector) stopInstance() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), c.w.o.GracefulStop)
 	defer cancel()
 	if err := connect.Guard(func() error { return c.plugin.Stop(ctx) }); err != nil {
-		c.log.Warn("connector did not stop cleanly", "error", err)
+		c.log.Info("connector did not stop cleanly", "error", c.hidden().hideInError(err))
 	}
 	c.plugin = nil
+	c.warnings.plugin.Store(nil)
 }

@@ -23,6 +23,7 @@ type TaskRunner interface {
 
 // Metrics provides the metrics of tasks.
 type Metrics interface {
+	SetConnectorWarnings(func() map[string][]connect.Warning)
 	Task(connector string, task int) *metrics.Task
 	Find(connector string, task int) *metrics.Task
 	Keep(connector string, here func(task int) bool)

@@ -110,6 +110,9 @@ func (w *Worker) summary(name string, s topics.ConnectorState, a metrics.Activit
 			w.addReport(&out, id)
 		}
 	}
+	for _, warning := range w.connectorWarnings(name) {
+		out.Warnings = append(out.Warnings, warning.Message)
+	}
 	slices.Sort(out.Warnings)
 	if !strings.HasPrefix(failure, traceClass+runtime.ToleranceExceeded) || out.Error == "" {
 		out.Error = cmp.Or(strings.TrimPrefix(failure, traceClass), out.Error)

@@ -72,7 +72,8 @@ func (c *connector) restartDue() {
 		t := c.tasks[id]
 		if t.failed != nil && !t.retryAt.IsZero() && !c.w.o.Now().Before(t.retryAt) {
 			c.log.Info("restarting task", "task", id, "attempt", t.back.Count)
-			t.again = true
+			t.again, t.retried = true, true
+			c.warnings.Check(warnRestarting, taskKey(id), "Task "+strconv.Itoa(id)+" is starting again and processes no records yet. It had failed", t.failed)
 			c.launch(t)
 		}
 	}

@@ -14,16 +14,18 @@ const keyRetry = time.Second
 func (w *Worker) keepSessionKey(ctx context.Context) {
 	for {
 		due := time.NewTimer(time.Hour)
+		var failed error
 		if w.leads() && len(w.Peers()) > 0 {
 			next, err := w.config.RotateSessionKey(ctx, w.o.SessionKeys)
 			if err != nil {
 				if ctx.Err() == nil && w.leads() {
-					w.log.Warn("failed to write the session key; other workers refuse requests of this one meanwhile", "error", err)
+					failed = err
 				}
 				next = time.Now().Add(keyRetry)
 			}
 			due.Reset(time.Until(next))
 		}
+		w.o.Warnings.Check(warnSessionKey, w.o.Group, "The workers may refuse requests of each other, since the session key cannot be written to the config topic", failed)
 		select {
 		case <-due.C:
 		case <-w.regrouped:

@@ -75,7 +75,7 @@ func (w *Worker) leave() {
 		return
 	}
 	if err := w.group.Leave(); err != nil {
-		w.log.Warn("failed to leave the worker group; the others have to wait for the session to time out", "error", err)
+		w.log.Info("failed to leave the worker group; the others have to wait for the session to time out", "error", err)
 	}
 }
 

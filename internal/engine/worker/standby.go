@@ -56,11 +56,12 @@ func (w *Worker) startStandby() (stop func()) {
 		for backoff.Wait(ctx, cmp.Or(w.o.StandbyInterval, standbyInterval)) {
 			for _, name := range w.config.Names() {
 				s, _ := w.config.Connector(name)
-				if !slices.Contains(w.homes(s), w.o.ID) || ctx.Err() != nil {
-					continue
+				var err error
+				if slices.Contains(w.homes(s), w.o.ID) && ctx.Err() == nil {
+					err = w.refreshStandby(ctx, s, ends)
 				}
-				if err := w.refreshStandby(ctx, s, ends); err != nil && ctx.Err() == nil {
-					w.log.Warn("failed to update the standby copy of the state; a task that starts here replays more of the changelog", "connector", name, "error", err)
+				if ctx.Err() == nil {
+					w.warningsOf(name).Check(warnStandby, w.o.ID, "The standby copy of the state on "+w.o.ID+" is out of date, so a task that moves there takes longer to start", err)
 				}
 			}
 		}

@@ -21,7 +21,7 @@ func (w *Worker) checkInputs(ctx context.Context, infos *ConfigInfos, config, re
 	o := runtime.TaskOptions{Connector: config["name"], Config: resolved, Plugins: w.o.Plugins, Clusters: w.o.Clusters, Worker: w.o.Settings}
 	errs, err := runtime.CheckInputs(ctx, o, w.o.Cluster)
 	if err != nil {
-		w.log.Warn("failed to check the input topics of a stateful connector; its tasks will check them on start", "connector", config["name"], "error", err)
+		w.log.Info("failed to check the input topics of a stateful connector; its tasks will check them on start", "connector", config["name"], "error", err)
 	}
 	hidden := secretsOf(w.o.Plugins, config, resolved)
 	for _, e := range errs {

@@ -16,13 +16,22 @@ import (
 
 // Status is the response of GET /connectors/{name}/status.
 type Status struct {
-	Name      string         `json:"name"`
-	Connector InstanceStatus `json:"connector"`
-	Tasks     []TaskStatus   `json:"tasks"`
-	Type      string         `json:"type"`
+	Name      string          `json:"name"`
+	Connector ConnectorStatus `json:"connector"`
+	Tasks     []TaskStatus    `json:"tasks"`
+	Type      string          `json:"type"`
+	// Standby are the workers that keep copies of the state.
+	Standby []string `json:"-"`
 }
 
-// InstanceStatus is the state of a connector.
+// ConnectorStatus is the state of a connector, apart from its tasks.
+type ConnectorStatus struct {
+	InstanceStatus
+	// Warnings are conditions of the connector itself that need attention: kind, subject, message, count and since.
+	Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
+}
+
+// InstanceStatus is the state of a connector or a task.
 type InstanceStatus struct {
 	State    string `json:"state"`
 	WorkerID string `json:"worker_id"`
@@ -64,7 +73,8 @@ func (w *Worker) Status(name string) (Status, error) {
 		return Status{}, notFound("No status found for connector %s", name)
 	}
 	class := s.Config["connector.class"]
-	out := Status{Name: name, Connector: view(st, w.versionOf(class)), Tasks: []TaskStatus{}, Type: w.typeOf(class)}
+	out := Status{Name: name, Tasks: []TaskStatus{}, Type: w.typeOf(class), Standby: w.homes(s)}
+	out.Connector = ConnectorStatus{InstanceStatus: view(st, w.versionOf(class)), Warnings: w.connectorWarnings(name)}
 	tasks := w.status.Tasks(name)
 	for _, id := range slices.Sorted(maps.Keys(tasks)) {
 		out.Tasks = append(out.Tasks, w.taskStatus(name, id, tasks[id], w.versionOf(class)))
@@ -123,8 +133,8 @@ func (w *Worker) counters(name string, task int) *metrics.Task {
 	return w.o.Metrics.Find(name, task)
 }
 
-// Reports returns the reports of the tasks that run on this worker, by connector and task, as far as they have any. name is
-// a connector; "" for all.
+// Reports returns the reports of the tasks that run on this worker, by connector and task, as far as they have any, and
+// those about the connectors themselves as OfConnector. name is a connector; "" for all.
 func (w *Worker) Reports(name string) map[string]map[int]TaskReport {
 	names := []string{name}
 	if name == "" {
@@ -132,6 +142,9 @@ func (w *Worker) Reports(name string) map[string]map[int]TaskReport {
 	}
 	out := map[string]map[int]TaskReport{}
 	for _, name := range names {
+		if own := w.connectorWarnings(name); len(own) > 0 {
+			out[name] = map[int]TaskReport{OfConnector: {Warnings: own}}
+		}
 		for id, st := range w.status.Tasks(name) {
 			if st.WorkerID != w.o.ID {
 				continue

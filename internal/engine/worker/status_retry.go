@@ -31,11 +31,10 @@ func (c *connector) put(what string, write func(context.Context) error) {
 	err := write(c.ctx)
 	if err == nil || errors.Is(err, context.Canceled) {
 		delete(c.pending.writes, what)
+		c.warnings.Clear(warnStatusNotWritten, what)
 		return
 	}
-	if c.pending.writes[what] == nil {
-		c.log.Warn("failed to write status; retrying", "subject", what, "error", err)
-	}
+	c.warnings.Check(warnStatusNotWritten, what, "The status may be out of date, since the status topic cannot be written. The worker keeps trying", err)
 	c.deferWrite(what, write)
 }
 

@@ -33,6 +33,7 @@ type task struct {
 	failed     error
 	fenced     bool         // another producer has its transactional id
 	again      bool         // it has run before
+	retried    bool         // it was restarted automatically
 	up         *atomic.Bool // set by the task when its plugin has been started
 	reported   bool         // RUNNING has been written to the status topic
 	back       backoff.Retries
@@ -107,9 +108,11 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 		Connector: c.name, Task: t.id, Tasks: c.set.tasks, Group: c.w.o.Group, Config: c.set.resolved, TaskConfig: resolved, Plugins: c.w.o.Plugins, Clusters: c.w.o.Clusters,
 		Worker: c.w.o.Settings, Offsets: offsetStore{c.w.offsets}, StateDir: filepath.Join(c.w.o.StateDir, stateName(c.name)),
 		Log: c.w.o.Log, Redact: c.hidden().hide, Now: c.w.o.Now, Crash: c.w.o.Crash, Taps: c.taps, Memory: &c.memory, OnTopic: func(topic string) { c.useTopic(topic, t.id) }, OnRunning: func() {
+			c.warnings.Clear(warnRestarting, taskKey(t.id))
 			up.Store(true)
 			c.poke()
 		},
+		Retried: t.retried,
 		Confirm: func(ctx context.Context) error { return c.w.confirm(ctx, c.name, t.id, t.version) },
 	}
 	if c.w.o.Metrics != nil {
@@ -164,9 +167,10 @@ func (c *connector) drop(id int) {
 	delete(c.tasks, id)
 	c.register(id, nil)
 	c.w.setLive(c, id, false)
+	c.warnings.Clear(warnRestarting, taskKey(id))
 }
 
-// awaitTask waits until a canceled task has ended. It logs a warning after the graceful timeout but
+// awaitTask waits until a canceled task has ended. It raises a warning after the graceful timeout but
 // keeps waiting, since two instances of a task must not run concurrently.
 func (c *connector) awaitTask(t *task) {
 	if t.done == nil {
@@ -178,9 +182,11 @@ func (c *connector) awaitTask(t *task) {
 	case <-t.done:
 		return
 	case <-slow.C:
-		c.log.Warn("task is still running after the graceful shutdown timeout; waiting", "task", t.id, "timeout", c.w.o.GracefulStop)
 	}
+	c.warnings.Set(warnSlowStop, taskKey(t.id), fmt.Sprintf("Task %d is still running %v after it was stopped, and changes of the connector wait for it. "+
+		"Check the systems that it reads and writes; if it never ends, restart the worker.", t.id, c.w.o.GracefulStop))
 	<-t.done
+	c.warnings.Clear(warnSlowStop, taskKey(t.id))
 }
 
 // taskEnded handles the failure of a task.
@@ -203,6 +209,7 @@ func (c *connector) taskEnded(e taskEnd) {
 	}
 	t.failed = c.hidden().hideInError(e.err)
 	c.log.Error("task failed", "task", t.id, "error", t.failed)
+	c.warnings.Clear(warnRestarting, taskKey(t.id)) // the status has the error
 	now := c.w.o.Now()
 	rule := c.restartRule()
 	if now.Sub(t.began) > rule.pauses.Max {

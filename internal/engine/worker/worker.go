@@ -65,6 +65,9 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 		w.leave()
 		return nil, err
 	}
+	if o.Metrics != nil {
+		o.Metrics.SetConnectorWarnings(w.allConnectorWarnings)
+	}
 	w.mu.Lock()
 	w.ready = true
 	w.mu.Unlock()

@@ -23,12 +23,13 @@ export async function connector(main, signal, name) {
     return;
   }
   const state = h('span', {}), buttons = h('div', { class: 'buttons' }), failure = h('section', { class: 'failure', hidden: true, 'aria-label': 'Failure' });
+  const warnings = h('section', { hidden: true, 'aria-label': 'Warnings' });
   const chart = h('div', { class: 'history' }), drawing = h('div', { class: 'scroll' }), tasks = h('div', { class: 'scroll' });
   const records = tap(name, signal), failed = errorRecords(name, signal), capture = h('section', { hidden: true });
   const edit = editor({ saved: config, signal, after: () => { draw(); refresh(); } });
   fill(main,
     h('p', { class: 'path' }, h('a', { href: '#/' }, 'Connectors')),
-    h('div', { class: 'title' }, h('h1', {}, name), state, buttons), failure,
+    h('div', { class: 'title' }, h('h1', {}, name), state, buttons), failure, warnings,
     h('section', {}, h('h2', {}, 'Pipeline'), drawing), capture, h('section', {}, h('h2', {}, 'Records in the pipeline'), records.element), failed.element,
     h('section', {}, h('h2', {}, 'Last 15 minutes'), chart),
     h('section', {}, h('h2', {}, 'Tasks'), tasks), h('section', {}, h('h2', {}, 'Configuration'), edit.element));
@@ -79,6 +80,7 @@ export async function connector(main, signal, name) {
     }
     update(c, pipeline?.activity);
     showFailure(failure, status, c, edit, config);
+    showWarnings(warnings, status.connector.connectd_warnings ?? []);
     showCapture(capture, status);
     showTasks(tasks, status, refresh);
   }
@@ -107,6 +109,17 @@ function showFailure(box, status, c, edit, config) {
       h('button', { onclick: () => edit.focus() }, 'Edit the configuration')));
 }
 
+const warning = (w) => h('p', { class: 'warning' }, w.message, h('span', { class: 'since' }, ` ${w.count > 1 ? `${w.count} times, ` : ''}first ${ago(w.since)}`));
+
+// showWarnings shows the warnings about the connector itself. Those of tasks are in their rows.
+function showWarnings(box, all) {
+  box.hidden = all.length === 0;
+  const key = JSON.stringify(all);
+  if (box.dataset.key === key) return;
+  box.dataset.key = key;
+  fill(box, all.map(warning));
+}
+
 function showTasks(box, status, refresh) {
   const key = JSON.stringify(status.tasks);
   if (box.dataset.key === key) return;
@@ -122,7 +135,7 @@ function showTasks(box, status, refresh) {
 
 function details(task) {
   const values = Object.entries(task.connectd_metrics ?? {}).filter(([k]) => !isCapture(k)).map(([k, v]) => h('li', {}, `${k.replaceAll('_', ' ')}: ${v.toLocaleString('en')}`));
-  const warnings = (task.connectd_warnings ?? []).map((w) => h('p', { class: 'warning' }, w.message, h('span', { class: 'since' }, ` ${w.count > 1 ? `${w.count} times, ` : ''}first ${ago(w.since)}`)));
+  const warnings = (task.connectd_warnings ?? []).map(warning);
   return [task.trace && h('p', {}, plain(task.trace)), warnings, values.length > 0 && h('ul', { class: 'values' }, values),
     !task.trace && !values.length && !warnings.length && h('span', { class: 'since' }, task.worker_id)];
 }
