@@ -141,7 +141,7 @@ func (r *registry) start(ctx context.Context, clusterID string, o server.KafkaOp
 	o.Topic = r.topic
 	log := o.Log
 	var err error
-	if r.schemas, err = server.New(ctx, server.Options{Store: server.NewKafkaStore(o), Log: log, ClusterID: clusterID}); err != nil {
+	if r.schemas, err = server.New(ctx, server.Options{Store: server.NewKafkaStore(o), Log: log, Warnings: o.Warnings, ClusterID: clusterID}); err != nil {
 		return environmentError("start the embedded schema registry: %w", err)
 	}
 	r.served = make(chan error, 2)

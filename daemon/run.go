@@ -134,7 +134,7 @@ func serve(ctx context.Context, plugins List, settings config.Settings, unknown 
 		return errors.Join(err, d.stop())
 	}
 	if err := notifyReady(); err != nil {
-		log.Warn("cannot notify the service manager", "error", err)
+		d.warnings.Note("service_manager_not_notified", "NOTIFY_SOCKET", "The service manager does not know that the worker is ready, and may stop it: "+err.Error())
 	}
 	failed := d.wait(ctx)
 	return errors.Join(failed, d.stop())

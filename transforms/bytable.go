@@ -4,7 +4,6 @@ package transforms
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -18,7 +17,7 @@ type byTable struct {
 	keyField  string
 	keyTopics *topicMatcher // nil uses the whole topic as the name
 	adjust    debezium.Adjustment
-	log       *slog.Logger
+	warnings  *connect.Warnings
 
 	keys   schemaCache[routedSchema[*connect.Schema]]
 	events schemaCache[routedSchema[*routedEvent]]
@@ -41,7 +40,7 @@ type routedEvent struct {
 func (b *byTable) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
 	topic, matched := b.topics.match(r.Topic)
 	if matched && topic == "" {
-		b.log.Warn("replacement is an empty topic, record not rerouted", "topic", r.Topic)
+		b.warnings.Add("records_not_rerouted", strings.Clone(r.Topic), "Records keep their topic, since topic.replacement gives an empty name for it. Change topic.regex or topic.replacement.", 1)
 	}
 	if topic == "" {
 		emit(r)
@@ -237,10 +236,7 @@ func newByTable(t connect.TransformContext, defaultKeyField string) (connect.Tra
 	c := t.Config
 	b := &byTable{
 		unique: c.Bool("key.enforce.uniqueness"), keyField: c.String("key.field.name"),
-		adjust: debezium.Adjustment(strings.ToLower(c.String("schema.name.adjustment.mode"))), log: t.Log,
-	}
-	if b.log == nil {
-		b.log = slog.New(slog.DiscardHandler)
+		adjust: debezium.Adjustment(strings.ToLower(c.String("schema.name.adjustment.mode"))), warnings: t.Warnings,
 	}
 	if b.keyField == "" {
 		b.keyField = defaultKeyField

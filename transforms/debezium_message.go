@@ -21,7 +21,7 @@ func decodeMessagePlugin() connect.TransformPlugin {
 			Config: connect.Define(connect.BoolKey("fields.null.include", false, "Whether to keep null members, as optional bytes.")),
 		},
 		New: func(t connect.TransformContext) (connect.Transform, error) {
-			return &decodeMessage{json: outboxJSON{log: t.Log, nulls: t.Config.Bool("fields.null.include"), shapes: map[string]*connect.Schema{}}}, nil
+			return &decodeMessage{json: outboxJSON{nulls: t.Config.Bool("fields.null.include"), shapes: map[string]*connect.Schema{}}}, nil
 		},
 	}
 }

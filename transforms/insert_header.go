@@ -31,7 +31,7 @@ type insertHeader struct{ header connect.Header }
 func newInsertHeader(t connect.TransformContext) (connect.Transform, error) {
 	var a connect.Arena
 	name := t.Config.String("header")
-	s, v, err := convert.SimpleHeader{Log: t.Log}.ToConnectHeader(&a, "", name, []byte(t.Config.String("value.literal")))
+	s, v, err := convert.SimpleHeader{}.ToConnectHeader(&a, "", name, []byte(t.Config.String("value.literal")))
 	if err != nil {
 		return nil, fmt.Errorf("configure value.literal: %w", err)
 	}

@@ -4,7 +4,6 @@ package transforms
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -21,7 +20,7 @@ type outbox struct {
 	emptyIsEnd bool
 	json       *outboxJSON // nil unless JSON payloads are expanded
 	route      *regexRouter
-	log        *slog.Logger
+	warnings   *connect.Warnings
 
 	plans  schemaCache[*outboxPlan]
 	values outboxValues
@@ -70,15 +69,12 @@ func (o *outbox) Apply(c *connect.Context, r *connect.Record, emit connect.Emit)
 // unexpected handles updates and truncations, which an outbox table should not have. Debezium fails
 // on truncations; here they are treated like updates.
 func (o *outbox) unexpected(r *connect.Record, op string) error {
-	switch o.invalid {
-	case "fatal":
+	if o.invalid == "fatal" {
 		return &connect.DataError{Class: illegalState, Rule: "table.op.invalid.behavior", Field: "op",
 			Err: fmt.Errorf("route outbox event: unexpected operation %q on %s", op, r.Topic)}
-	case "error":
-		o.log.Error("unexpected operation on outbox table ignored", "topic", r.Topic, "op", op)
-	default:
-		o.log.Warn("unexpected operation on outbox table ignored", "topic", r.Topic, "op", op)
 	}
+	o.warnings.Add("outbox_change_ignored", strings.Clone(r.Topic), "Updates and truncations of the outbox table are dropped: only inserts become messages. "+
+		"Insert a row for each message, or set table.op.invalid.behavior=fatal to treat them as errors.", 1)
 	return nil
 }
 

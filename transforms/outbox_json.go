@@ -6,8 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
+	"regexp"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/convert"
@@ -16,28 +16,32 @@ import (
 // outboxJSON converts JSON payloads to values with a schema that is inferred from the payload.
 // Payloads of the same shape, which means with the same names and types, share their schema.
 type outboxJSON struct {
-	log   *slog.Logger
-	name  string // name of the schema
-	nulls bool   // keep null members, as optional bytes
-	empty bool   // keep empty arrays, as arrays of optional strings
+	warnings *connect.Warnings
+	name     string // name of the schema
+	nulls    bool   // keep null members, as optional bytes
+	empty    bool   // keep empty arrays, as arrays of optional strings
 
 	decoder convert.Decoder
 	shapes  map[string]*connect.Schema
 	shape   []byte
 }
 
+// payloadContent matches what an error may quote of a payload.
+var payloadContent = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\b\d[\d.]{3,}`)
+
 // maxShape limits the size of the shapes that are cached, in bytes.
 const maxShape = 16 << 10
 
 // expand returns the payload as a value with a schema. If it is not a JSON object or array, or no
-// schema can be inferred, it stays a string, and a warning is logged.
+// schema can be inferred, it stays a string, with a warning.
 func (j *outboxJSON) expand(a *connect.Arena, payload connect.Value, s *connect.Schema) (connect.Value, *connect.Schema) {
 	if payload.IsNull() {
 		return payload, s
 	}
 	v, schema, err := j.parse(a, payload)
 	if err != nil {
-		j.log.Warn("outbox payload not expanded", "error", err)
+		j.warnings.Add("payload_not_expanded", j.name, "Payloads stay strings, since they cannot be expanded, so the records have different schemas. "+
+			"Write JSON objects, or set table.expand.json.payload=false. The first reason: "+payloadContent.ReplaceAllString(err.Error(), connect.Hidden), 1)
 		return payload, s
 	}
 	return v, schema

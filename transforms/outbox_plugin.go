@@ -4,7 +4,6 @@ package transforms
 
 import (
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -65,7 +64,7 @@ func outboxTableKeys() []connect.ConfigKey {
 		connect.StringKey("table.json.payload.empty.array.behavior", "ignore",
 			"What happens to empty arrays in such a payload: they are omitted (ignore) or become an empty array of optional strings (optional_string).").
 			Validate(connect.OneOf("ignore", "optional_string")).In("Table"),
-		connect.StringKey("table.op.invalid.behavior", "warn", "What to do if a row of the table is updated: log at this level (warn, error), or fail the record (fatal).").
+		connect.StringKey("table.op.invalid.behavior", "warn", "What to do if a row of the table is updated: drop it with a warning (warn, error), or fail the record (fatal).").
 			Validate(connect.OneOf("warn", "error", "fatal")).In("Table"),
 	}
 }
@@ -130,10 +129,7 @@ func newOutbox(t connect.TransformContext) (connect.Transform, error) {
 			id: c.String("table.field.event.id"), key: c.String("table.field.event.key"), payload: c.String("table.field.event.payload"),
 			route: c.String("route.by.field"), timestamp: c.String("table.field.event.timestamp"), version: c.String("table.field.event.schema.version"),
 		},
-		skipAbsent: !c.Bool("table.fields.additional.error.on.missing"), emptyIsEnd: c.Bool("route.tombstone.on.empty.payload"), log: t.Log,
-	}
-	if o.log == nil {
-		o.log = slog.New(slog.DiscardHandler)
+		skipAbsent: !c.Bool("table.fields.additional.error.on.missing"), emptyIsEnd: c.Bool("route.tombstone.on.empty.payload"), warnings: t.Warnings,
 	}
 	if !c.IsNull("table.field.additional.missing") {
 		o.skipAbsent = strings.EqualFold(c.String("table.field.additional.missing"), "ignore")
@@ -145,7 +141,7 @@ func newOutbox(t connect.TransformContext) (connect.Transform, error) {
 	o.envelope = slices.ContainsFunc(o.extra, func(e outboxExtra) bool { return e.placement == inEnvelope })
 	if c.Bool("table.expand.json.payload") {
 		o.json = &outboxJSON{
-			log: o.log, name: o.columns.payload,
+			warnings: o.warnings, name: o.columns.payload,
 			nulls:  strings.EqualFold(c.String("table.json.payload.null.behavior"), "optional_bytes"),
 			empty:  strings.EqualFold(c.String("table.json.payload.empty.array.behavior"), "optional_string"),
 			shapes: map[string]*connect.Schema{},

@@ -231,13 +231,14 @@ func TestOutboxJSONNullsAndEmptyArrays(t *testing.T) {
 	}
 }
 
-// TestOutboxJSONNotExpanded tests payloads that cannot be expanded. The log contains the reason.
+// TestOutboxJSONNotExpanded tests payloads that cannot be expanded. The warning contains the reason.
 func TestOutboxJSONNotExpanded(t *testing.T) {
 	var log bytes.Buffer
 	list := connect.Plugins{Transforms: Plugins()}
 	plugin := list.Transform("EventRouter")
 	c, _ := plugin.Config.Parse(props{"table.expand.json.payload": "true"})
-	tr, err := plugin.New(connect.TransformContext{Config: c, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	warnings := connect.NewWarnings(slog.New(slog.NewTextHandler(&log, nil)))
+	tr, err := plugin.New(connect.TransformContext{Config: c, Warnings: warnings})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,6 +249,7 @@ func TestOutboxJSONNotExpanded(t *testing.T) {
 		`{"a":[null]}`: "schema of the array elements", `[]`: "empty array", `{"":1}`: "member without a name", `{"a":99999999999999999999}`: "number out of range",
 		`{"a":[{"x":1},{"x":"y"}]}`: "found string, but other elements are INT32", `{"a":[{"x":1},{"y":2},null]}`: "null",
 	} {
+		warnings.Replace("payload_not_expanded", nil)
 		log.Reset()
 		out, err := step.Apply(outboxEvent(connect.String(in)))
 		if err != nil || len(out) != 1 {

@@ -99,7 +99,7 @@ func deletesError(err error) error {
 func (t *task) deleteKey(b *connect.Batch, raw []byte) error {
 	e, plan := t.emitter, t.deletes.rows.Plan
 	value, err := deletes.ReadKey(t.keys, &b.Arena, plan, raw)
-	if connect.IsRetriable(err) {
+	if connect.IsRetriable(err) || connect.IsFatal(err) {
 		return err // an unreachable schema registry says nothing about the key
 	}
 	if err != nil {

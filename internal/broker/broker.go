@@ -99,7 +99,7 @@ func (o Options) withDefaults() Options {
 	if o.MaxRequestBytes == 0 {
 		o.MaxRequestBytes = 100 << 20
 	}
-	o.Store.Dir, o.Store.Now, o.Store.Log = o.Dir, o.Now, o.Log
+	o.Store.Dir, o.Store.Now, o.Store.Log, o.Store.Warnings = o.Dir, o.Now, o.Log, o.Warnings
 	o.Groups.Now = o.Now
 	return o
 }

@@ -4,7 +4,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/connectd/connectd/internal/broker/group"
@@ -38,8 +37,8 @@ func (b *Broker) runTimers(ctx context.Context) {
 			continue
 		}
 		next = b.o.Now().Add(expiryInterval)
-		if err := b.expireOffsets(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, b.store.Err()) {
-			b.o.Log.Warn("cannot expire group offsets", "err", err)
+		if err := b.expireOffsets(ctx); ctx.Err() == nil && b.store.Err() == nil {
+			b.o.Warnings.Check("broker_maintenance_failed", "group offsets", "The embedded broker keeps the offsets of unused groups, since it cannot delete them", err)
 		}
 	}
 }

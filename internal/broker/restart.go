@@ -19,7 +19,7 @@ func (b *Broker) restoreState() {
 	}
 	for name, members := range b.store.Members() {
 		if err := b.groups.Restore(name, members); err != nil {
-			b.o.Log.Warn("cannot restore group members; they have to rejoin", "group", name, "err", err)
+			b.o.Log.Info("cannot restore group members; they have to rejoin", "group", name, "err", err)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func binaryPlugin(others []connect.ConverterPlugin) connect.ConverterPlugin {
 		NewHeader: func(c connect.ConverterContext) (connect.HeaderConverter, error) {
 			p, c, err := find(c)
 			if p == nil || err != nil {
-				return binaryHeader{delegate: SimpleHeader{Log: c.Log}}, err
+				return binaryHeader{delegate: SimpleHeader{Warnings: c.Warnings}}, err
 			}
 			if p.NewHeader == nil {
 				return nil, errors.New(p.Class + " is no converter for headers")

@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
-	"log/slog"
+	"strings"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/java/javatext"
@@ -15,8 +15,8 @@ import (
 // SimpleHeader is the SimpleHeaderConverter: headers are written as text without a schema, and the
 // type is guessed when they are read. It is safe for concurrent use.
 type SimpleHeader struct {
-	// Log receives a warning for a header that is kept as bytes; nil for none.
-	Log *slog.Logger
+	// Warnings receives a warning for headers that are kept as bytes; nil for none.
+	Warnings *connect.Warnings
 }
 
 // FromConnectHeader appends v as text; null has no bytes. Strings are only quoted inside of lists
@@ -30,15 +30,13 @@ func (SimpleHeader) FromConnectHeader(dst []byte, _, _ string, _ *connect.Schema
 
 // ToConnectHeader recognizes null, true, false, numbers (as the smallest type), ISO 8601 dates,
 // times and timestamps, lists and maps. Everything else is a string.
-func (h SimpleHeader) ToConnectHeader(a *connect.Arena, topic, key string, data []byte) (*connect.Schema, connect.Value, error) {
+func (h SimpleHeader) ToConnectHeader(a *connect.Arena, topic, _ string, data []byte) (*connect.Schema, connect.Value, error) {
 	if data == nil {
 		return nil, connect.Value{}, nil
 	}
 	s, v, err := parseHeader(string(validText(a, data)))
 	if errors.Is(err, errTooDeep) {
-		if h.Log != nil {
-			h.Log.Warn("header is kept as bytes: it nests too deeply", "topic", topic, "header", key)
-		}
+		h.Warnings.Add("header_kept_as_bytes", strings.Clone(topic), "Headers that nest too deeply are passed on as bytes. To keep all headers as they are, set header.converter=bytes.", 1)
 		return connect.BytesSchema, connect.Bytes(data), nil
 	}
 	return s, v, err

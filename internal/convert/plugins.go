@@ -45,7 +45,7 @@ func Plugins(more ...connect.ConverterPlugin) []connect.ConverterPlugin {
 				Config:  connect.Define(),
 			},
 			NewHeader: func(c connect.ConverterContext) (connect.HeaderConverter, error) {
-				return SimpleHeader{Log: c.Log}, nil
+				return SimpleHeader{Warnings: c.Warnings}, nil
 			},
 		},
 		{
@@ -56,7 +56,7 @@ func Plugins(more ...connect.ConverterPlugin) []connect.ConverterPlugin {
 				Config:  connect.Define(),
 			},
 			NewHeader: func(c connect.ConverterContext) (connect.HeaderConverter, error) {
-				return PlainHeader{SimpleHeader{Log: c.Log}}, nil
+				return PlainHeader{SimpleHeader{Warnings: c.Warnings}}, nil
 			},
 		},
 	}, more...)

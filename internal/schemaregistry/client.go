@@ -5,6 +5,7 @@ package schemaregistry
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -32,7 +33,8 @@ const (
 
 // Client is a client of a schema registry for schemas of one type. It is safe for concurrent use.
 // Its methods return an *Error for error responses; connect.IsRetriable reports errors that may be
-// temporary, such as connection failures, timeouts and server errors.
+// temporary, such as connection failures, timeouts and server errors, and connect.IsFatal
+// those that need other settings, such as rejected credentials.
 type Client struct {
 	kind     Type
 	settings settings
@@ -97,6 +99,9 @@ func (c *Client) Lookup(ctx context.Context, subject, text string, refs []Refere
 
 // ByID returns the schema with this id.
 func (c *Client) ByID(ctx context.Context, id int) (text string, refs []Reference, err error) {
+	if id > math.MaxInt32 { // no registry has such an id, and Confluent's answers as if the URL were wrong
+		return "", nil, &Error{Status: http.StatusNotFound, Code: 40403, Message: fmt.Sprintf("Schema %d not found", id), Request: fmt.Sprint("GET /schemas/ids/", id)}
+	}
 	found, err := c.get(ctx, fmt.Sprintf("get the schema with id %d", id), func(s *session) (*srclient.Schema, error) {
 		return s.GetSchema(id)
 	})

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/connectd/connectd/connect"
 )
@@ -54,11 +55,29 @@ func (e *Error) unavailable() bool {
 	return e.Status == http.StatusBadGateway || e.Status == http.StatusServiceUnavailable || e.Status == http.StatusGatewayTimeout
 }
 
+// noRoute is the message of a registry for a path that it does not have.
+const noRoute = "HTTP 404 Not Found"
+
+// foreign reports whether the URL does not lead to the API of a registry.
+func (e *Error) foreign() bool {
+	switch e.Status {
+	case http.StatusNotFound:
+		return e.Message == noRoute || strings.HasPrefix(e.Message, "404 ")
+	case http.StatusMethodNotAllowed, http.StatusProxyAuthRequired:
+		return true
+	}
+	return e.Status < 400
+}
+
 // classify marks temporary errors, such as an overloaded or failing server, as retriable.
-// Rejections, such as that of an incompatible schema, are permanent.
+// Rejected credentials, and responses that do not come from a registry, are fatal: they say nothing
+// about a record. Other rejections, such as that of an incompatible schema, are permanent.
 func (e *Error) classify() error {
 	if e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout {
 		return connect.Retriable(e)
+	}
+	if e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden || e.foreign() {
+		return &connect.FatalError{Err: e}
 	}
 	return e
 }

@@ -77,7 +77,7 @@ func (c *Client) try(ctx context.Context, what string, normalize bool, operation
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", servers[at].url, unreachable.Err))
 			continue
 		default:
-			err = fmt.Errorf("%s: decode response: %w", what, err)
+			err = &connect.FatalError{Err: fmt.Errorf("%s: decode response: %w", what, err)}
 		}
 		c.lastGood.Store(int64(at))
 		return err
@@ -85,7 +85,7 @@ func (c *Client) try(ctx context.Context, what string, normalize bool, operation
 	failed = fmt.Errorf("%s: %w", what, failed)
 	var untrusted *tls.CertificateVerificationError
 	if errors.As(failed, &untrusted) {
-		return failed
+		return &connect.FatalError{Err: failed}
 	}
 	return connect.Retriable(failed)
 }

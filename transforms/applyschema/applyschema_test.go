@@ -289,3 +289,29 @@ func BenchmarkApply(b *testing.B) {
 		}
 	}
 }
+
+// The task waits for a registry that is unavailable when it starts. No record is at fault if the subject then is unknown.
+func TestRegistryIsUnavailableAtFirst(t *testing.T) {
+	failure := connect.Retriable(errors.New("connection refused"))
+	tr, err := tryBuild(map[string]string{"schema.subject": "s"}, func(context.Context, map[string]string, string, int) (*schema.Schema, error) {
+		if failure != nil {
+			return nil, failure
+		}
+		return schema.Parse(`"string"`)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	step, r := connecttest.NewStep(tr), connect.Record{Value: connect.String("a")}
+	if _, err := step.Apply(r); !connect.IsRetriable(err) {
+		t.Errorf("during the outage the error is %v", err)
+	}
+	failure = errors.New("subject not found")
+	if _, err := step.Apply(r); !connect.IsFatal(err) {
+		t.Errorf("without the subject the error is %v", err)
+	}
+	failure = nil
+	if out, err := step.Apply(r); err != nil || out[0].ValueSchema == nil {
+		t.Errorf("after the outage the result is %v, %v", out, err)
+	}
+}

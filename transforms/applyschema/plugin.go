@@ -3,6 +3,7 @@
 package applyschema
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -14,8 +15,12 @@ import (
 	"github.com/connectd/connectd/internal/convert/avro"
 )
 
-// lookupTimeout limits the time for reading the schema from the registry when the task starts.
-const lookupTimeout = 30 * time.Second
+// How long reading the schema from the registry may take when the task is created, which delays all changes of the
+// connector, and then for the first record.
+const (
+	firstLookupTimeout = 2 * time.Second
+	lookupTimeout      = 30 * time.Second
+)
 
 // Subjects returns the schema that is registered under a subject, with its references. Version -1
 // is the latest.
@@ -122,35 +127,65 @@ type step struct {
 	schema *connect.Schema
 	root   node
 	c      converter
+	// late reads the schema if the registry was unavailable when the task was created; nil once it is known.
+	late func() error
 }
 
 func newStep(t connect.TransformContext, key bool, find Subjects) (connect.Transform, error) {
 	if t.Offline && t.Config.String("schema.subject") != "" && find != nil {
 		return &step{key: key}, nil // the registry is accessed when the task starts
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	s := &step{key: key, c: converter{drop: t.Config.String("unknown.fields") == "drop"}}
+	switch err := s.load(t, find, firstLookupTimeout); {
+	case connect.IsRetriable(err):
+		s.late = func() error { return s.load(t, find, lookupTimeout) }
+	case err != nil:
+		return nil, fmt.Errorf("apply schema: %w", err)
+	}
+	return s, nil
+}
+
+// load reads and compiles the schema.
+func (s *step) load(t connect.TransformContext, find Subjects, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(cmp.Or(t.Stopping, context.Background()), timeout)
 	defer cancel()
 	a, err := declared(ctx, t.Config, find)
+	if err != nil && ctx.Err() != nil {
+		return connect.Retriable(err)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("apply schema: %w", err)
+		return err
 	}
 	options := avro.DefaultDataOptions()
-	s, err := options.ToConnect(a, 0)
-	if err != nil {
-		return nil, fmt.Errorf("apply schema: %w", err)
+	if s.schema, err = options.ToConnect(a, 0); err != nil {
+		return err
 	}
-	if s == nil {
-		return nil, fmt.Errorf("apply schema: %s has no corresponding Connect schema", a.FullName())
+	if s.schema == nil {
+		return fmt.Errorf("%s has no corresponding Connect schema", a.FullName())
 	}
-	root, err := compile(a, s)
-	if err != nil {
-		return nil, fmt.Errorf("apply schema: %w", err)
+	s.root, err = compile(a, s.schema)
+	return err
+}
+
+// loadLate calls late. No record is at fault for its errors.
+func (s *step) loadLate() error {
+	switch err := s.late(); {
+	case connect.IsRetriable(err):
+		return fmt.Errorf("apply schema: %w", err)
+	case err != nil:
+		return &connect.FatalError{Err: fmt.Errorf("apply schema: %w", err)}
 	}
-	return &step{key: key, schema: s, root: root, c: converter{drop: t.Config.String("unknown.fields") == "drop"}}, nil
+	s.late = nil
+	return nil
 }
 
 // Apply converts the key or value, unless it is null.
 func (s *step) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
+	if s.late != nil {
+		if err := s.loadLate(); err != nil {
+			return err
+		}
+	}
 	value, at := &r.Value, &r.ValueSchema
 	if s.key {
 		value, at = &r.Key, &r.KeySchema

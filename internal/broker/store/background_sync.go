@@ -42,7 +42,7 @@ func (s *Store) syncLoop(ctx context.Context) {
 		case <-s.syncWanted:
 		}
 		if err := s.syncInBackground(ctx); err != nil && ctx.Err() == nil && s.Err() == nil {
-			s.o.Log.Warn("broker log: background sync failed", "error", err)
+			s.o.Warnings.Note(warnMaintenance, "sync", "The embedded broker could not write its log to disk ahead of time, so commits may be slow. Check the disk: "+err.Error())
 		}
 	}
 }
@@ -89,3 +89,6 @@ func (g *segment) writeOut(from, to int64) {
 		g.file.WriteOut(from-g.base, to-from)
 	}
 }
+
+// warnMaintenance is the kind of the warnings about work in the background.
+const warnMaintenance = "broker_maintenance_failed"

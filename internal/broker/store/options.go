@@ -6,6 +6,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/connectd/connectd/connect"
 )
 
 // Options configure a store. Only Dir is required.
@@ -14,8 +16,10 @@ type Options struct {
 	Dir string
 	// Now is the clock for retention, transaction timeouts and expiry; time.Now when nil.
 	Now func() time.Time
-	// Log receives warnings of recovery and maintenance; nil discards them.
+	// Log receives events of recovery and maintenance; nil discards them.
 	Log *slog.Logger
+	// Warnings receives failures of the work in the background; nil for none.
+	Warnings *connect.Warnings
 	// FS is the file system; that of the operating system when nil.
 	FS FS
 	// Crash, if set, is called with the name of each crash point of CrashPoints as it is

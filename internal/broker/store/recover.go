@@ -288,7 +288,7 @@ func (r *recovery) truncateTail(g *segment, end int64) error {
 		return err
 	}
 	r.unexpectedTail = !isPartialEntry(tail)
-	r.s.o.Log.Warn("broker log: truncated an incomplete write at its end", "segment", g.path, "offset", size, "bytes", g.size-size)
+	r.s.o.Log.Info("broker log: truncated an incomplete write at its end", "segment", g.path, "offset", size, "bytes", g.size-size)
 	r.s.o.Crash(crashRecoverBeforeCut)
 	if err := g.file.Truncate(size); err != nil {
 		return fmt.Errorf("truncate incomplete write in %s: %w", g.path, err)

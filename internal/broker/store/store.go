@@ -273,7 +273,7 @@ func (s *Store) background(ctx context.Context) {
 			err = s.maintain(ctx, false)
 		}
 		if err != nil && ctx.Err() == nil && s.Err() == nil {
-			s.o.Log.Warn("broker log: maintenance failed", "error", err)
+			s.o.Warnings.Note(warnMaintenance, "log", "The embedded broker could not maintain its log, so it may grow and transactions may not time out. Check the disk: "+err.Error())
 		}
 	}
 }

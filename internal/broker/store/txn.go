@@ -225,7 +225,7 @@ func (s *Store) Tick(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			s.o.Log.Warn("transaction timed out and was aborted", "transactional_id", t.Name, "timeout_ms", t.Timeout)
+			s.o.Log.Info("transaction timed out and was aborted", "transactional_id", t.Name, "timeout_ms", t.Timeout)
 			last = op
 		}
 		return nil

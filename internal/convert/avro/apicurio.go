@@ -44,7 +44,7 @@ func (c *Converter) ToConnectWithHeaders(a *connect.Arena, topic string, header 
 		return nil, connect.Null(), readError(topic, fmt.Errorf("the header %s holds no id of 8 bytes", names.content))
 	}
 	s, v, err := c.read(a, readKey{topic, uint32(binary.BigEndian.Uint64(content))}, data)
-	if err != nil && !connect.IsRetriable(err) {
+	if err != nil && !connect.IsRetriable(err) && !connect.IsFatal(err) {
 		err = fmt.Errorf("%w (the schema is named by the header %s; if the registry does not know it, write with %s)", err, names.content, fiveBytes)
 	}
 	return s, v, err

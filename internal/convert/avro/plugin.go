@@ -51,6 +51,7 @@ func (o PluginOptions) converter(c connect.ConverterContext) (*Converter, error)
 	if err != nil {
 		return nil, err
 	}
+	s.Attach(c)
 	props := make(map[string]string, len(c.Config.Raw())+1)
 	for key, value := range c.Config.Raw() {
 		props[key] = value

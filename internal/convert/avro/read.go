@@ -11,7 +11,6 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
-	"github.com/connectd/connectd/internal/convert/registered"
 )
 
 type readKey struct {
@@ -77,7 +76,7 @@ func (c *Converter) findReading(key readKey) (*reading, error) {
 	if !ok || c.expired(r.until) {
 		key.topic = strings.Clone(key.topic) // it may live in the batch
 		r = &reading{key: key}
-		r.err = registered.Ask(c.Timeout, func(ctx context.Context) error { return c.plan(ctx, r, key) })
+		r.err = c.Ask(func(ctx context.Context) error { return c.plan(ctx, r, key) })
 		if connect.IsRetriable(r.err) {
 			return nil, r.err
 		}

@@ -128,7 +128,7 @@ func (c *Converter) findTarget(key writeKey) (*target, error) {
 		return t, nil
 	}
 	t := &target{of: key.schema, avro: own}
-	t.err = registered.Ask(c.Timeout, func(ctx context.Context) error { return c.aim(ctx, t, subject, own) })
+	t.err = c.Ask(func(ctx context.Context) error { return c.aim(ctx, t, subject, own) })
 	if connect.IsRetriable(t.err) {
 		return nil, t.err
 	}

@@ -131,7 +131,7 @@ func (c *Converter) findWriting(key writeKey) (*writing, error) {
 	if !ok || c.expired(w.until) {
 		key.topic = strings.Clone(key.topic) // it may be part of the batch
 		w = &writing{key: key}
-		w.err = Ask(c.Timeout, func(ctx context.Context) error { return c.aim(ctx, w) })
+		w.err = c.Ask(func(ctx context.Context) error { return c.aim(ctx, w) })
 		if connect.IsRetriable(w.err) {
 			return nil, w.err
 		}

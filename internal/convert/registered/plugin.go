@@ -62,5 +62,7 @@ func (o Options) create(c connect.ConverterContext) (*Converter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open schema registry: %w", err)
 	}
-	return NewConverter(f, r, NewSettings(c.Config, c.Key)), nil
+	s := NewSettings(c.Config, c.Key)
+	s.Attach(c)
+	return NewConverter(f, r, s), nil
 }

@@ -53,7 +53,7 @@ func (c *Converter) findReading(key readKey) (*reading, error) {
 	if !ok || c.expired(r.until) {
 		key.topic = strings.Clone(key.topic) // it may be part of the batch
 		r = &reading{key: key}
-		r.err = Ask(c.Timeout, func(ctx context.Context) error { return c.plan(ctx, r) })
+		r.err = c.Ask(func(ctx context.Context) error { return c.plan(ctx, r) })
 		if connect.IsRetriable(r.err) {
 			return nil, r.err
 		}

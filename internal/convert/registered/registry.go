@@ -3,6 +3,7 @@
 package registered
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -35,13 +36,36 @@ const Latest = -1
 // MaxReferences limits how deep references are nested.
 const MaxReferences = 32
 
-// Ask sends a request to a registry with a timeout, which is retriable.
-func Ask(timeout time.Duration, question func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+// slowAfter is how long the registry may take without a warning.
+const slowAfter = 5 * time.Second
+
+// Ask sends a request to a registry. It gives up with a retriable error after the timeout, and when the task is stopped.
+func (s *Settings) Ask(question func(ctx context.Context) error) error {
+	ctx, cancel := context.WithTimeout(cmp.Or(s.stopping, context.Background()), s.Timeout)
 	defer cancel()
+	defer s.warnIfSlow()()
 	err := question(ctx)
-	if errors.Is(err, context.DeadlineExceeded) && !connect.IsRetriable(err) {
+	if (errors.Is(err, context.DeadlineExceeded) || err != nil && ctx.Err() != nil) && !connect.IsRetriable(err) {
 		return connect.Retriable(err)
 	}
 	return err
+}
+
+// warnIfSlow keeps a warning up from slowAfter until done is called.
+func (s *Settings) warnIfSlow() (done func()) {
+	const kind = "registry_slow"
+	subject, raised := "value.converter", make(chan struct{})
+	if s.Key {
+		subject = "key.converter"
+	}
+	timer := time.AfterFunc(slowAfter, func() {
+		defer close(raised)
+		s.warnings.Set(kind, subject, "The task is waiting for the schema registry, which has not answered for "+slowAfter.String()+". No records are skipped. Check the registry and the network.")
+	})
+	return func() {
+		if !timer.Stop() {
+			<-raised
+			s.warnings.Clear(kind, subject)
+		}
+	}
 }

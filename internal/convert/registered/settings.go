@@ -3,6 +3,7 @@
 package registered
 
 import (
+	"context"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -48,6 +49,14 @@ type Settings struct {
 	// Timeout is for an operation of the registry, which may take several requests. The client has
 	// shorter timeouts per request.
 	Timeout time.Duration
+
+	stopping context.Context // can be nil
+	warnings *connect.Warnings
+}
+
+// Attach connects the settings to the task that uses the converter.
+func (s *Settings) Attach(c connect.ConverterContext) {
+	s.stopping, s.warnings = c.Stopping, c.Warnings
 }
 
 // NewSettings reads a configuration with the keys of Keys.

@@ -187,7 +187,7 @@ func (b *builder) newCodec(key, class string, props map[string]string, isKey boo
 	if !ok {
 		return codec{}
 	}
-	c, err := plugin.New(connect.ConverterContext{Key: isKey, Config: config, Log: b.log(), Warnings: b.o.warnings})
+	c, err := plugin.New(connect.ConverterContext{Key: isKey, Config: config, Log: b.log(), Warnings: b.o.warnings, Stopping: b.o.stopping})
 	if err != nil {
 		b.fail(connect.ConfigError{Key: key, Value: class, Rule: err.Error()})
 		return codec{}
@@ -209,7 +209,7 @@ func (b *builder) headers() headerCodec {
 	if !ok {
 		return headerCodec{}
 	}
-	c, err := plugin.NewHeader(connect.ConverterContext{Config: config, Log: b.log(), Warnings: b.o.warnings})
+	c, err := plugin.NewHeader(connect.ConverterContext{Config: config, Log: b.log(), Warnings: b.o.warnings, Stopping: b.o.stopping})
 	if err != nil {
 		b.fail(connect.ConfigError{Key: headerConverter, Value: class, Rule: err.Error()})
 		return headerCodec{}
@@ -321,7 +321,7 @@ func (b *builder) step(alias string) (step, bool) {
 		return step{}, false
 	}
 	t, err := plugin.New(connect.TransformContext{
-		Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.log(), Warnings: b.o.warnings, Offline: b.o.Offline,
+		Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.log(), Warnings: b.o.warnings, Stopping: b.o.stopping, Offline: b.o.Offline,
 		Repartitioned: b.p.chain.repartitions(),
 	})
 	if err != nil {
@@ -363,7 +363,7 @@ func (b *builder) predicate(key, alias string) (connect.Predicate, string) {
 	if !ok {
 		return nil, ""
 	}
-	p, err := plugin.New(connect.TransformContext{Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.log(), Warnings: b.o.warnings, Offline: b.o.Offline})
+	p, err := plugin.New(connect.TransformContext{Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.log(), Warnings: b.o.warnings, Stopping: b.o.stopping, Offline: b.o.Offline})
 	if err != nil {
 		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error()})
 		return nil, ""

@@ -18,6 +18,8 @@ import (
 // the committed offsets.
 var errTimedOut = errors.New("the transaction timed out")
 
+const warnNotAcknowledged = "source_not_acknowledged"
+
 // producer is what a commit needs of kafka.Producer.
 type producer interface {
 	Send(tp kafka.TopicPartition, rs []kafka.Record)
@@ -68,8 +70,8 @@ func (c *committer) commit(ctx context.Context, tx *transaction) error {
 	if len(tx.positions) == 0 {
 		return nil
 	}
-	if err := c.task.Commit(ctx, tx.positions); err != nil {
-		c.t.o.Log.Warn("connector failed to process committed offsets; the next commit includes newer ones", "error", err)
+	if err := c.task.Commit(ctx, tx.positions); ctx.Err() == nil {
+		c.t.o.warnings.Check(warnNotAcknowledged, c.t.o.Connector, "The connector could not acknowledge committed records, so its source may retain them. The next commit tries again", err)
 	}
 	return nil
 }

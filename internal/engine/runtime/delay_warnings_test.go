@@ -34,7 +34,7 @@ func TestDelayedPutIsAWarning(t *testing.T) {
 			t.Fatal(f.err)
 		}
 		done := make(chan error)
-		go func() { done <- out.put(t.Context(), nil) }()
+		go func() { done <- out.put(t.Context()) }()
 		for _, want := range []int{0, 1} {
 			<-time.After(delayedAfter * 3 / 4) // on the clock of the bubble
 			synctest.Wait()

@@ -19,7 +19,7 @@
 //
 // One input record is processed completely or not at all. The pipeline takes a savepoint before each
 // one. If a converter, a transform or the output fails, it rolls back all outputs and changes of state,
-// and retries the record (retry.go) or sends it to error handling (error_handler.go, dead_letter.go).
+// and retries the record (retry.go, outage.go) or sends it to error handling (error_handler.go, dead_letter.go).
 // Error records are part of the same transaction.
 //
 // While one transaction is being committed, the next one fills. It is closed when that commit is done,

@@ -98,6 +98,8 @@ func (r *sinkRun) untilRefresh() time.Duration {
 	return max(0, every-r.t.o.Now().Sub(r.refreshed))
 }
 
+const warnTopicsUnknown = "topic_lookup_failed"
+
 // refresh looks for new topics and partitions. If there are any, the group has to rebalance.
 func (r *sinkRun) refresh(ctx context.Context) (changed bool, err error) {
 	if r.untilRefresh() > 0 {
@@ -105,10 +107,10 @@ func (r *sinkRun) refresh(ctx context.Context) (changed bool, err error) {
 	}
 	r.refreshed = r.t.o.Now()
 	changed, err = r.subscription.refresh(ctx)
+	if ctx.Err() == nil {
+		r.warnings.Check(warnTopicsUnknown, r.t.o.Connector, "New topics and partitions are not read, since the topics cannot be looked up. The task keeps trying", err)
+	}
 	if err != nil {
-		if ctx.Err() == nil {
-			r.log.Warn("failed to refresh topic metadata; retrying", "error", err)
-		}
 		return false, nil
 	}
 	r.missing.Update(r.t.o.warnings, r.subscription.missing())
@@ -198,7 +200,7 @@ func (r *sinkRun) process(ctx context.Context, tp kafka.TopicPartition, rs []kaf
 		r.first = false
 		r.t.crash("first-record")
 	}
-	if err := r.out.put(ctx, r.generation.Over); err != nil {
+	if err := r.out.put(ctx); err != nil {
 		return err
 	}
 	r.tx.inputs += done

@@ -67,6 +67,8 @@ type TaskOptions struct {
 
 	// warnings has the warnings of this task; never nil after setDefaults.
 	warnings *connect.Warnings
+	// stopping ends the requests of converters and transforms when the task is stopped; nil if it is never run.
+	stopping context.Context
 }
 
 // WorkerSettings are the settings that all tasks of a worker share.

@@ -4,7 +4,6 @@ package runtime
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/connectd/connectd/connect"
@@ -45,12 +44,13 @@ func (o *sinkOutput) reset(n int) {
 
 // put passes the collected records to the connector, and retries while it returns retriable errors. It
 // gives up with errRejoin when the task is stopped or the generation of the group is over.
-func (o *sinkOutput) put(ctx context.Context, over <-chan struct{}) error {
+func (o *sinkOutput) put(ctx context.Context) error {
 	tx, m := o.p.tx, o.p.m
 	if len(tx.put.Records) == 0 {
 		return nil
 	}
 	before := tx.mark()
+	defer o.p.outageOver()
 	defer o.t.warnDelayed(warnPutDelayed, o.t.o.Connector, delayedAfter, func() string {
 		return "The sink has been writing one batch for " + delayedAfter.String() + ", and records are waiting: its target is slow, unavailable, or has no reader."
 	})()
@@ -69,30 +69,10 @@ func (o *sinkOutput) put(ctx context.Context, over <-chan struct{}) error {
 			return fmt.Errorf("put: %w", o.p.errors.hide(err, tx.put.Records))
 		}
 		tx.truncate(before.journal) // the connector will report the same records again
-		if err := o.pause(ctx, over, err, n); err != nil {
-			return err
-		}
-	}
-}
-
-// pause waits before the same records are put again.
-func (o *sinkOutput) pause(ctx context.Context, over <-chan struct{}, err error, n int) error {
-	d := o.p.retry.endless(n)
-	var asked *connect.RetriableError
-	if errors.As(err, &asked) && asked.After > 0 {
-		d = asked.After
-	}
-	o.p.m.Retries.Add(1)
-	o.p.log.Warn("put failed; retrying with the same records", "after", d, "error", o.p.errors.hide(err, o.p.tx.put.Records))
-	for end := o.t.o.Now().Add(d); ; {
-		left := end.Sub(o.t.o.Now())
-		if ctx.Err() != nil || isClosed(over) {
+		o.p.waiting("put", o.p.errors.hide(err, tx.put.Records))
+		if o.p.await(ctx, err, n, false) != nil {
 			return errRejoin // the records are read again from the committed offset
 		}
-		if left <= 0 {
-			return nil
-		}
-		o.t.waker.wait(ctx, left)
 	}
 }
 
@@ -101,6 +81,9 @@ func (o *sinkOutput) report(_ context.Context, i int, err error) error {
 	tx, m := o.p.tx, o.p.m
 	if !o.putting || i < 0 || i >= len(tx.from) {
 		return fmt.Errorf("reported record %d, but the current batch has %d records", i, len(tx.from))
+	}
+	if blameless(err) {
+		return err // Put returns it
 	}
 	m.Errors.Add(1)
 	m.Failures.Add(1)

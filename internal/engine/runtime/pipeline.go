@@ -33,6 +33,7 @@ type output interface {
 // output. Each record is processed completely or rolled back, and in the latter case it is
 // retried or sent to error handling.
 type pipeline struct {
+	t        *Task
 	chain    *chain
 	output   output
 	tx       *transaction  // the open one
@@ -45,6 +46,8 @@ type pipeline struct {
 	topics   *topicInputs // nil if the connector is the only input
 	turn     turn
 	ahead    lookahead
+	over     <-chan struct{} // closed when a sink has to give up its partitions
+	outage   string          // the subject of the warning about an outage, while it is up
 
 	// The current record: index in batch, which is of input in.
 	ctx       context.Context
@@ -52,13 +55,12 @@ type pipeline struct {
 	batch     *connect.Batch
 	index     int
 	copy      connect.Record // the copy that transforms may change
-	lastTry   bool           // it will not be retried
 	taskError error          // ends the task, whatever errors.tolerance says
 }
 
 func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pipeline, error) {
 	p := &pipeline{
-		chain: t.p.chain, tx: &transaction{}, errors: t.newErrorHandler(w), retry: newRetry(t.p.framework, t.o.Now),
+		t: t, chain: t.p.chain, tx: &transaction{}, errors: t.newErrorHandler(w), retry: newRetry(t.p.framework, t.o.Now),
 		m: t.o.Metrics, log: t.o.Log, warnings: t.o.warnings, turn: turn{m: t.o.Metrics},
 	}
 	if p.errors.topic != "" {
@@ -149,33 +151,15 @@ func (p *pipeline) findTaskError(f *failure) {
 	}
 }
 
-// retryRecord retries the current record, which has failed with f, and finally sends it to error
-// handling.
+// retryRecord handles the failure of the current record. It waits for the end of an outage, and sends a record that is at
+// fault to error handling.
 func (p *pipeline) retryRecord(f *failure) error {
-	start := p.retry.now()
-	for n := 1; f != nil; n++ {
-		if p.taskError != nil {
-			return p.takeTaskError()
-		}
-		p.m.Errors.Add(1)
-		p.m.LastError.Store(start.UnixMilli())
-		d, again := p.retry.delay(f.err, n, start)
-		if !again {
-			break
-		}
-		p.m.Retries.Add(1)
-		p.output.beforePause()
-		if !p.retry.sleep(p.ctx, d) {
-			return errStopped
-		}
-		_, more := p.retry.delay(f.err, n+1, start)
-		p.lastTry = !more
-		f = p.attempt()
-	}
-	p.lastTry = false
+	f, err := p.outlast(f, true, p.attempt)
 	if f == nil {
-		return nil
+		return err
 	}
+	p.m.Errors.Add(1)
+	p.m.LastError.Store(millis(p.retry.now))
 	if err := p.storeError(); err != nil {
 		return err
 	}
@@ -202,9 +186,9 @@ func (p *pipeline) giveUp(f *failure) *RecordError {
 }
 
 // timerFailed sends the output of a timer to error handling. It returns false if the input record
-// has to fail as well: under errors.tolerance=none, and while it can still be retried.
+// has to fail as well: under errors.tolerance=none, and if no record is at fault.
 func (p *pipeline) timerFailed(f *failure) bool {
-	if p.taskError != nil || !p.errors.tolerant || !p.lastTry && connect.IsRetriable(f.err) {
+	if p.taskError != nil || !p.errors.tolerant || blameless(f.err) {
 		return false
 	}
 	if re := p.giveUp(f); re != nil {
@@ -224,25 +208,27 @@ func (p *pipeline) fireDue(ctx context.Context, in *input, b *connect.Batch, par
 
 // timers runs timers of a task partition without a record; see chain.timers.
 func (p *pipeline) timers(ctx context.Context, in *input, b *connect.Batch, partition int32, fn func(s *step, t *state.Table)) error {
-	p.ctx, p.in, p.batch, p.index, p.lastTry = ctx, in, b, -1, true
-	defer func() { p.lastTry = false }()
+	p.ctx, p.in, p.batch, p.index = ctx, in, b, -1
 	p.chain.use(&b.Arena, millis(p.retry.now))
 	tx, journal, errs := p.tx, len(p.tx.journal), p.tx.errors
 	defer func() { tx.written += len(tx.journal) - journal - (tx.errors - errs) }()
-	if p.chain.tapped != nil {
-		p.beginTrace()
+	attempt := func() *failure {
+		if p.chain.tapped != nil {
+			p.beginTrace()
+		}
+		start := p.begin()
+		f := p.chain.timers(p.chain.stageOf(in.entry.step), partition, fn)
+		if p.chain.trace != nil {
+			p.endTrace(f)
+		}
+		if f != nil {
+			p.rollback(start)
+		}
+		return f
 	}
-	start := p.begin()
-	f := p.chain.timers(p.chain.stageOf(in.entry.step), partition, fn)
-	if p.chain.trace != nil {
-		p.endTrace(f)
-	}
+	f, err := p.outlast(attempt(), false, attempt) // the callers count on the same transaction afterwards
 	if f == nil {
-		return nil
-	}
-	p.rollback(start)
-	if p.taskError != nil {
-		return p.takeTaskError()
+		return err
 	}
 	if f.released == nil {
 		f.released = &connect.Record{Partition: connect.NoPartition, TaskPartition: partition, Timestamp: connect.NoTimestamp}
@@ -251,14 +237,6 @@ func (p *pipeline) timers(ctx context.Context, in *input, b *connect.Batch, part
 		return re
 	}
 	return nil
-}
-
-// logRetry returns the function that retry.do calls before each pause.
-func (p *pipeline) logRetry(operation string) func(error, time.Duration) {
-	return func(err error, d time.Duration) {
-		p.m.Retries.Add(1)
-		p.log.Warn("operation failed; retrying", "operation", operation, "after", d, "error", err)
-	}
 }
 
 func (p *pipeline) takeTaskError() error {

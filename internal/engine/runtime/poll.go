@@ -93,6 +93,7 @@ func (r *sourceRun) mustWait() (bool, time.Duration) {
 // which wait for earlier ones of the connector for a moment only.
 func (r *sourceRun) poll(ctx context.Context, ready bool) (*sharedBatch, error) {
 	b := r.out.pool.batch(&r.t.o.Worker)
+	defer r.outageOver()
 	for n := 1; ; n++ {
 		wait, end := r.t.waker.begin(ctx, r.pollTimeout(ready))
 		start := r.t.o.Now()
@@ -111,11 +112,9 @@ func (r *sourceRun) poll(ctx context.Context, ready bool) (*sharedBatch, error) 
 			return nil, fmt.Errorf("poll: %w", err)
 		}
 		// Kafka Connect retries a poll indefinitely too, whatever errors.retry.timeout says.
-		d := r.retry.endless(n)
-		r.logRetry("poll")(err, d)
-		r.out.beforePause()
-		if !r.retry.sleep(ctx, d) {
-			return b, nil
+		r.waiting("poll", err)
+		if err := r.await(ctx, err, n, true); err != nil {
+			return nil, err
 		}
 		r.silence.begin(r.t.o.Now())
 		if err := r.out.collect(); err != nil {

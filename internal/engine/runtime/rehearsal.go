@@ -33,7 +33,7 @@ func NewRehearsal(ctx context.Context, o TaskOptions) (*Rehearsal, error) {
 	}
 	r := &Rehearsal{task: t, in: input{entry: entry{side: -1}}}
 	r.p = &pipeline{
-		chain: t.p.chain, output: r, tx: &transaction{}, errors: errorHandler{}, retry: newRetry(t.p.framework, t.o.Now),
+		t: t, chain: t.p.chain, output: r, tx: &transaction{}, errors: errorHandler{}, retry: newRetry(t.p.framework, t.o.Now),
 		m: t.o.Metrics, log: t.o.Log, warnings: t.o.warnings,
 	}
 	r.p.chain.begin(r.p)

@@ -4,7 +4,6 @@ package runtime
 
 import (
 	"context"
-	"errors"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -45,9 +44,8 @@ func (r *retry) delay(err error, n int, start time.Time) (time.Duration, bool) {
 		p.Max = math.MaxInt64
 	}
 	d := p.Pause(n)
-	var asked *connect.RetriableError
-	if errors.As(err, &asked) && asked.After > 0 {
-		d = asked.After
+	if after := asked(err); after > 0 {
+		d = after
 	}
 	if r.timeout < 0 {
 		return d, true
@@ -61,12 +59,18 @@ func (r *retry) delay(err error, n int, start time.Time) (time.Duration, bool) {
 
 // endless returns the pause after failure number n (from 1) of an operation that is retried until it
 // succeeds, whatever errors.retry.timeout says.
-func (r *retry) endless(n int) time.Duration {
-	return backoff.Policy{Initial: firstRetryDelay, Max: max(r.maxDelay, firstRetryDelay)}.Pause(n)
+func (r *retry) endless(err error, n int) time.Duration {
+	if after := asked(err); after > 0 {
+		return after
+	}
+	most := r.maxDelay
+	if most <= 0 {
+		most = firstRetryDelay
+	}
+	return backoff.Policy{Initial: firstRetryDelay, Max: most, Random: r.random}.Pause(n)
 }
 
-// do calls op until it succeeds or must not be retried any more. before is called before each pause. The
-// pipeline does not use do, since it has to roll back between attempts.
+// do calls op until it succeeds or must not be retried any more. before is called before each pause.
 func (r *retry) do(ctx context.Context, before func(err error, d time.Duration), op func() error) error {
 	start := r.now()
 	for n := 1; ; n++ {

@@ -26,6 +26,7 @@ func (r *sinkRun) flush(ctx context.Context) error {
 		}
 	}
 	if len(reached) == 0 && len(r.tx.journal) == 0 && (r.tables == nil || r.tables.Pending() == 0) {
+		r.warnings.Clear(warnCommitFailed, r.t.o.Connector) // another task may have the partitions by now
 		return nil
 	}
 	slices.SortFunc(reached, func(a, b connect.TopicOffset) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
@@ -45,6 +46,7 @@ func (r *sinkRun) flush(ctx context.Context) error {
 		r.m.CommitFailures.Add(1)
 		return err
 	}
+	r.warnings.Clear(warnCommitFailed, r.t.o.Connector)
 	for _, o := range durable {
 		r.committed[o.TopicPartition] = o.Offset
 	}
@@ -70,8 +72,7 @@ func (r *sinkRun) commitOffsets(ctx context.Context, offsets []connect.TopicOffs
 		return nil
 	}
 	if err := r.cluster.CommitOffsets(ctx, r.generation.GroupMetadata, offsets); err != nil {
-		r.log.Warn("offset commit failed; the records will be read again", "error", err)
-		return errRejoin
+		return r.commitFailed(ctx, err)
 	}
 	r.t.crash("after-commit")
 	return nil
@@ -121,10 +122,30 @@ func (r *sinkRun) commitState(ctx context.Context, offsets []connect.TopicOffset
 		return fmt.Errorf("%w (aborting the transaction failed as well: %w)", err, abort)
 	}
 	var topic *kafka.TopicError
-	if fatal := r.fixErrorRecords(ctx, err); fatal != nil && errors.As(err, &topic) {
-		return fatal
+	switch left := r.fixErrorRecords(ctx, err); {
+	case left == nil:
+		r.log.Info("the dead letter queue has refused records; resuming from the committed offsets", "error", err)
+		return errRejoin
+	case errors.As(err, &topic):
+		return left
 	}
-	r.log.Warn("transaction failed; resuming from the committed offsets", "error", err)
+	return r.commitFailed(ctx, err)
+}
+
+const warnCommitFailed = "commit_failed"
+
+// commitFailed returns errRejoin, so that the records are read again, unless the commit would fail in the same way.
+func (r *sinkRun) commitFailed(ctx context.Context, err error) error {
+	var denied *kafka.DeniedError
+	var refused *kafka.RecordError
+	switch {
+	case errors.As(err, &denied) || errors.As(err, &refused):
+		return fmt.Errorf("commit: %w", err)
+	case ctx.Err() != nil || r.isOver():
+		r.log.Info("the last commit before a rebalance or stop has failed; the records will be read again", "error", err)
+	default:
+		r.warnings.Check(warnCommitFailed, r.t.o.Connector, "The latest commit has failed, so the records since the one before are delivered again", err)
+	}
 	return errRejoin
 }
 

@@ -137,7 +137,7 @@ func (t *Task) consumerProps() map[string]string {
 
 // start starts the plugin. Each attempt has a new connect.SinkTask.
 func (r *sinkRun) start(ctx context.Context) error {
-	return r.retry.do(ctx, r.logRetry("start"), func() error {
+	return r.startPlugin(ctx, func() bool { return r.hasCommitted(ctx) }, func() error {
 		task := r.t.p.sink.NewTask()
 		if err := r.startTask(ctx, task); err != nil {
 			stopTask(r.hard, r.log, task)
@@ -147,6 +147,12 @@ func (r *sinkRun) start(ctx context.Context) error {
 		exposeMetrics(r.m, task)
 		return nil
 	})
+}
+
+// hasCommitted reports whether the group of the sink has offsets.
+func (r *sinkRun) hasCommitted(ctx context.Context) bool {
+	found, err := r.cluster.GroupOffsets(ctx, r.t.sinkGroup(), nil)
+	return err == nil && len(found) > 0
 }
 
 func (r *sinkRun) startTask(ctx context.Context, task connect.SinkTask) error {
@@ -178,6 +184,7 @@ func (r *sinkRun) runGeneration(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.over = r.generation.Over
 	defer r.wakeWhenOver(ctx)()
 	if err = r.assign(ctx, partitions); err == nil {
 		r.t.running()
@@ -289,7 +296,7 @@ func (r *sinkRun) revoke(ctx context.Context, partitions []kafka.TopicPartition,
 			if err == nil || errors.Is(err, errStopped) {
 				err = ferr
 			}
-			r.log.Warn("failed to commit offsets of delivered records; they will be read again", "error", ferr)
+			r.log.Info("failed to commit offsets of delivered records; they will be read again", "error", ferr)
 		}
 	}
 	r.discard()
@@ -305,7 +312,7 @@ func (r *sinkRun) revoke(ctx context.Context, partitions []kafka.TopicPartition,
 func (r *sinkRun) close() {
 	if r.member != nil {
 		if err := r.member.Leave(r.hard); err != nil {
-			r.t.o.Log.Warn("failed to leave the consumer group; it rebalances when the session times out", "error", err)
+			r.t.o.Log.Info("failed to leave the consumer group; it rebalances when the session times out", "error", err)
 		}
 	}
 	if r.fetcher != nil {

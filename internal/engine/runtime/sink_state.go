@@ -3,7 +3,9 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/connectd/connectd/internal/kafka"
@@ -34,12 +36,14 @@ func (r *sinkRun) openState(ctx context.Context, assigned []kafka.TopicPartition
 	}
 	r.load(kafka.TopicPartition{}, nil)
 	r.w.ctx, r.w.now = ctx, millis(r.t.o.Now)
-	for _, p := range own {
-		if err := r.fireDue(ctx, r.in, &r.batch, p); err != nil {
-			return err
-		}
+	var ended error
+	for i := 0; i < len(own) && ended == nil; i++ {
+		ended = r.fireDue(ctx, r.in, &r.batch, own[i])
 	}
-	return r.out.put(ctx, r.generation.Over)
+	if ended != nil && !isRecordError(ended) && !errors.Is(ended, errStopped) {
+		return ended
+	}
+	return cmp.Or(r.out.put(ctx), ended) // the state of the timers that have fired is committed in either case
 }
 
 // hasOffsets reports whether the group has committed an offset for a task partition.

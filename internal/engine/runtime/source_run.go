@@ -35,6 +35,8 @@ type sourceRun struct {
 	idle  bool // the memory for the next poll has been freed
 }
 
+const warnTimedOut = "transaction_timed_out"
+
 // runSource runs the task. It starts the plugin again from the committed offsets when a transaction
 // has timed out, when a broker has refused a record, which the next run recognizes, and when an output
 // topic was deleted.
@@ -65,7 +67,8 @@ func (t *Task) runSource(ctx, hard context.Context) error {
 			records[refused.refusal] = refused.err
 		case errors.Is(err, errTimedOut) && !timedOut && ctx.Err() == nil:
 			timedOut = true
-			t.o.Log.Warn("transaction timed out; resuming from the committed offsets", "error", err)
+			t.o.warnings.Note(warnTimedOut, t.o.Connector, "The task has resumed from its committed offsets, and nothing is lost. If this happens again it fails: "+
+				"raise producer.override.transaction.timeout.ms. The cause: "+err.Error())
 		case ctx.Err() == nil && (errors.As(err, &topic) || errors.Is(err, errInputChanged) || errors.Is(err, kafka.ErrOffsetOutOfRange)):
 			if topic != nil {
 				if err := t.survive(err); err != nil {
@@ -91,7 +94,7 @@ func (t *Task) runSourceOnce(ctx, hard context.Context, client *client, refused 
 		return unlessStopped(ctx, err)
 	}
 	defer r.close(hard)
-	if err = r.start(ctx, hard); err == nil {
+	if err = r.start(ctx, hard, len(loaded) > 0); err == nil {
 		err = r.openState(ctx)
 	}
 	if err == nil {
@@ -138,8 +141,8 @@ func (t *Task) newSourceRun(ctx, hard context.Context, client *client, offsets *
 }
 
 // start starts the plugin. Each attempt has a new connect.SourceTask.
-func (r *sourceRun) start(ctx, hard context.Context) error {
-	return r.retry.do(ctx, r.logRetry("start"), func() error {
+func (r *sourceRun) start(ctx, hard context.Context, hasOffsets bool) error {
+	return r.startPlugin(ctx, func() bool { return hasOffsets }, func() error {
 		task := r.t.p.source.NewTask()
 		if err := r.startTask(ctx, task); err != nil {
 			stopTask(hard, r.log, task)
@@ -202,7 +205,7 @@ func (r *sourceRun) finish(err error) error {
 		done := <-r.out.results
 		r.out.committing = false
 		if done.err != nil && !errors.Is(err, errTimedOut) && !errors.Is(err, ErrFenced) {
-			r.log.Warn("the last commit failed", "error", done.err)
+			r.log.Info("the last commit failed", "error", done.err)
 		}
 	}
 	if r.tables != nil {
@@ -235,6 +238,6 @@ func exposeMetrics(m *metrics.Task, task any) {
 // stopTask stops a connector's task. Neither an error nor a panic keeps the caller from releasing everything else.
 func stopTask(ctx context.Context, log *slog.Logger, task interface{ Stop(context.Context) error }) {
 	if err := connect.Guard(func() error { return task.Stop(ctx) }); err != nil {
-		log.Warn("failed to stop the connector task cleanly", "error", err)
+		log.Info("failed to stop the connector task cleanly", "error", err)
 	}
 }

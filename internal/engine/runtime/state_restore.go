@@ -55,7 +55,7 @@ func (s *stateRestorer) open(ctx context.Context, partitions []int32, total int3
 	tables, err := state.Open(ctx, state.Options{
 		Group: s.t.o.Group, Connector: s.t.o.Connector, Steps: steps, Partitions: partitions, Changelog: changelog{s.cluster},
 		HasOffsets: hasOffsets, Kind: state.Kind(s.t.p.framework.String(keyStateStore)), Dir: s.t.o.StateDir,
-		Now: s.t.o.Now, Log: s.t.o.Log, Crash: s.t.o.Crash,
+		Now: s.t.o.Now, Log: s.t.o.Log, Warnings: s.t.o.warnings, Crash: s.t.o.Crash,
 	})
 	if err != nil {
 		return fmt.Errorf("open state: %w", err)
@@ -132,7 +132,7 @@ func (s *stateRestorer) close(ctx context.Context) {
 	}
 	s.t.setTables(nil)
 	if err := s.p.tables.Close(ctx); err != nil {
-		s.p.log.Warn("failed to write the local copy of the state; the next start replays more of the changelog", "error", err)
+		s.p.warnings.Note(state.WarnNotSaved, s.t.o.Connector, state.NotSaved+": "+err.Error())
 	}
 	s.p.tables, s.owned = nil, nil
 }

@@ -26,6 +26,7 @@ type Task struct {
 	signals signals
 	// memoryLimit is memory.max.bytes.
 	memoryLimit int64
+	interrupt   context.CancelFunc // ends TaskOptions.stopping
 
 	// The following belong to the goroutine of Run.
 
@@ -43,12 +44,15 @@ type Task struct {
 // run needs no cleanup.
 func NewTask(o TaskOptions) (*Task, error) {
 	o.setDefaults()
+	var interrupt context.CancelFunc
+	o.stopping, interrupt = context.WithCancel(context.Background())
 	var p *parts
 	err := connect.Guard(func() (err error) {
 		p, err = build(&o)
 		return err
 	})
 	if err != nil {
+		interrupt()
 		return nil, err
 	}
 	kind := metrics.Source
@@ -66,7 +70,7 @@ func NewTask(o TaskOptions) (*Task, error) {
 	if !p.framework.IsNull(keyMemory) {
 		limit = p.framework.Int64(keyMemory)
 	}
-	return &Task{o: o, p: p, memoryLimit: limit}, nil
+	return &Task{o: o, p: p, memoryLimit: limit, interrupt: interrupt}, nil
 }
 
 // Run runs the task until ctx ends or it fails. When ctx ends, it commits the open transaction and
@@ -78,6 +82,7 @@ func NewTask(o TaskOptions) (*Task, error) {
 func (t *Task) Run(ctx context.Context) error {
 	defer t.p.chain.close(t.o.Log)
 	defer t.releaseMemory()
+	defer context.AfterFunc(ctx, t.interrupt)()
 	hard, release := t.afterStop(ctx)
 	defer release()
 	return connect.Guard(func() error {

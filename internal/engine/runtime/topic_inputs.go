@@ -428,8 +428,9 @@ func (ti *topicInputs) purge(ctx context.Context) {
 		if err != nil || !ok {
 			continue
 		}
-		if err := ti.cluster.DeleteRecords(ctx, tp.Topic, map[int32]int64{tp.Partition: next.Int()}); err != nil && ctx.Err() == nil {
-			ti.r.log.Warn("failed to delete processed records between two steps; they take space until the next attempt", "topic", tp.Topic, "error", err)
+		err = unlessStopped(ctx, ti.cluster.DeleteRecords(ctx, tp.Topic, map[int32]int64{tp.Partition: next.Int()}))
+		ti.r.warnings.Check("repartition_not_purged", tp.Topic, "The topic "+tp.Topic+" grows, since processed records cannot be deleted from it", err)
+		if err != nil {
 			return
 		}
 	}

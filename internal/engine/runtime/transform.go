@@ -425,6 +425,6 @@ func closePart(part any, alias string, log *slog.Logger) {
 		return
 	}
 	if err := connect.Guard(closer.Close); err != nil {
-		log.Warn("failed to close transform", "transform", alias, "error", err)
+		log.Info("failed to close transform", "transform", alias, "error", err)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/connectd/connectd/connect"
 )
 
 const (
@@ -70,16 +70,16 @@ type diskPosition struct {
 
 // diskLog adapts the logger for Pebble.
 type diskLog struct {
-	log   *slog.Logger
-	store *diskStore
+	warnings *connect.Warnings
+	store    *diskStore
 }
 
 // Infof is a no-op.
 func (diskLog) Infof(string, ...any) {}
 
-// Errorf logs a warning; failed operations also return their errors.
+// Errorf raises a warning; failed operations also return their errors.
 func (l diskLog) Errorf(format string, args ...any) {
-	l.log.Warn("Pebble reported an error", slog.String("error", fmt.Sprintf(format, args...)))
+	l.warnings.Note("state_store_error", "disk", "The state store has reported an error. Check the disk of data.dir: "+fmt.Sprintf(format, args...))
 }
 
 // Fatalf is called after an error that Pebble cannot recover from, such as a full disk while it writes its manifest. That
@@ -105,7 +105,7 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 	}
 	o := &pebble.Options{
 		FS:    t.tables.o.fs, // Pebble's default adds disk health checks, whose goroutine outlives a failed open
-		Cache: t.tables.cache, Lock: lock, Logger: diskLog{t.tables.o.Log, s},
+		Cache: t.tables.cache, Lock: lock, Logger: diskLog{t.tables.o.Warnings, s},
 		DisableWAL: true, MemTableSize: diskMemtable, MaxOpenFiles: 512,
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.fail,

@@ -114,8 +114,10 @@ type Options struct {
 	Rand io.Reader
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
-	// Log receives warnings about unusable local stores; nil means slog.Default.
+	// Log receives the reasons why local stores are not used; nil means slog.Default.
 	Log *slog.Logger
+	// Warnings receives problems with writing local stores; nil for none.
+	Warnings *connect.Warnings
 	// Crash is called at the crash points, from any goroutine; nil disables them.
 	Crash func(point string)
 

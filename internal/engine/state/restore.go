@@ -74,7 +74,7 @@ func (r *restore) fromLocal(ctx context.Context) (known position, err error) {
 	if !errors.Is(err, errDiverged) && !errors.Is(err, errLocal) {
 		return known, err
 	}
-	r.tables.o.Log.Warn("restoring state from the whole changelog",
+	r.tables.o.Log.Info("restoring state from the whole changelog",
 		slog.String("connector", r.tables.o.Connector), slog.String("transform", r.step.Alias),
 		slog.String("topic", r.topic), slog.Int("partition", int(r.partition)), slog.Any("error", err))
 	return known, nil

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/connectd/connectd/connect"
 )
 
 // snapshotBytes returns a snapshot of several frames.
@@ -161,11 +163,11 @@ func TestSnapshotIsDue(t *testing.T) {
 	}
 }
 
-func TestFailedSnapshotIsLogged(t *testing.T) {
+func TestFailedSnapshotIsAWarning(t *testing.T) {
 	log, dir := newMemoryLog(), filepath.Join(t.TempDir(), "gone")
 	var out bytes.Buffer
 	o := oneTable(Memory, dir, log)
-	o.Log = slog.New(slog.NewTextHandler(&out, nil))
+	o.Warnings = connect.NewWarnings(slog.New(slog.NewTextHandler(&out, nil)))
 	o.SnapshotBytes = 1
 	tables, err := Open(context.Background(), o)
 	if err != nil {
@@ -177,7 +179,7 @@ func TestFailedSnapshotIsLogged(t *testing.T) {
 	tables.Table(0, 0).Put([]byte("k"), []byte("v"))
 	commit(t, tables, log)
 	<-tables.snapshots.done
-	if !bytes.Contains(out.Bytes(), []byte("failed to write state snapshot")) {
+	if !bytes.Contains(out.Bytes(), []byte(WarnNotSaved)) {
 		t.Errorf("logged %q", out.String())
 	}
 	wantValue(t, tables.Table(0, 0), "k", "v")

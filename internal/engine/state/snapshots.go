@@ -5,7 +5,7 @@ package state
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"fmt"
 
 	"github.com/connectd/connectd/connect"
 )
@@ -62,6 +62,12 @@ func (s *snapshots) busy() bool {
 	}
 }
 
+// The kind and the message of the warning that a local copy cannot be written.
+const (
+	WarnNotSaved = "state_copy_not_written"
+	NotSaved     = "The local copy of the state cannot be written, so the next start takes longer. Nothing is lost. Check the disk of data.dir"
+)
+
 func (s *snapshots) start(due []*Table) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -70,10 +76,8 @@ func (s *snapshots) start(due []*Table) {
 		defer close(done)
 		for _, table := range due {
 			err := connect.Guard(func() error { return table.snapshot(ctx) })
-			if err != nil && ctx.Err() == nil {
-				table.tables.o.Log.Warn("failed to write state snapshot; the next start will restore more of the changelog",
-					slog.String("connector", table.tables.o.Connector), slog.String("topic", table.topic),
-					slog.Int("partition", int(table.partition)), slog.Any("error", err))
+			if ctx.Err() == nil {
+				table.tables.o.Warnings.Check(WarnNotSaved, fmt.Sprint(table.topic, "-", table.partition), NotSaved, err)
 			}
 		}
 	}()

@@ -51,23 +51,24 @@ type topicLog struct {
 	wg      sync.WaitGroup
 }
 
-// warnings logs invalid records. It is separate from topicLog, which does not exist yet during the
+// warnings reports invalid records. It is separate from topicLog, which does not exist yet during the
 // initial replay.
 type warnings struct {
 	topic string
-	to    *slog.Logger
+	to    *connect.Warnings
 }
 
 func warningsOf(o Options) warnings {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
+	if o.Warnings == nil && o.Log != nil {
+		o.Warnings = connect.NewWarnings(o.Log)
 	}
-	return warnings{o.Topic, o.Log}
+	return warnings{o.Topic, o.Warnings}
 }
 
-// ignored logs that an invalid record is ignored.
+// ignored warns that an invalid record is ignored.
 func (w warnings) ignored(p int32, r *kafka.Record, err error) {
-	w.to.Warn("ignoring invalid record in internal topic", "topic", w.topic, "partition", p, "offset", r.Offset, "key", string(r.Key), "error", err)
+	w.to.Note("internal_record_ignored", w.topic, fmt.Sprintf("The worker ignores an invalid record, so what it was meant to change has no effect. "+
+		"Make sure that only workers write to the topic. Partition %d, offset %d, key %q: %v", p, r.Offset, r.Key, err))
 }
 
 // openLog creates the topic if it does not exist, replays it and starts to consume it. apply is never
@@ -112,7 +113,7 @@ func (l *topicLog) ensure(ctx context.Context) error {
 		configs = map[string]string{}
 	}
 	if v, ok := configs["cleanup.policy"]; ok && v != "compact" {
-		l.o.Log.Warn("ignoring cleanup.policy: internal topics are always compacted", "topic", l.o.Topic, "value", v)
+		warningsOf(l.o).to.Set("setting_ignored", l.o.Topic, "cleanup.policy="+v+" is ignored, since internal topics are always compacted. Remove the setting.")
 	}
 	configs["cleanup.policy"] = "compact"
 	_, err := l.o.Cluster.EnsureTopic(ctx, kafka.TopicSpec{Name: l.o.Topic, Partitions: l.o.Partitions, Replication: l.o.Replication, Configs: configs})
@@ -129,7 +130,7 @@ func (l *topicLog) ensure(ctx context.Context) error {
 	have, err := l.o.Cluster.TopicConfigs(ctx, l.o.Topic)
 	var denied *kafka.DeniedError
 	if errors.As(err, &denied) { // Kafka Connect does not need this right either
-		l.o.Log.Warn("cannot check that cleanup.policy of an internal topic is compact", "topic", l.o.Topic, "error", err)
+		l.o.Log.Info("cannot check that cleanup.policy of an internal topic is compact", "topic", l.o.Topic, "error", err)
 		return nil
 	}
 	if err != nil {

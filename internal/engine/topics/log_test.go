@@ -151,7 +151,7 @@ func TestInvalidRecordsAreIgnoredDuringReplay(t *testing.T) {
 	}
 	openStatus(t, o("status")).Close()
 	for kind, name := range names {
-		if got := strings.Count(lines.String(), "topic="+name); got != 3 {
+		if got := strings.Count(lines.String(), "subject="+name); got != 3 {
 			t.Errorf("%d warnings about the %s topic, want 3", got, kind)
 		}
 	}

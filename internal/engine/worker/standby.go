@@ -100,7 +100,7 @@ func (w *Worker) refreshStandby(ctx context.Context, s topics.ConnectorState, en
 			}
 			err = state.Refresh(ctx, state.Options{
 				Group: w.o.Group, Connector: name, Steps: []state.Step{step}, Partitions: []int32{p}, Changelog: runtime.Changelogs(w.o.Cluster),
-				Kind: state.Kind(cmp.Or(s.Config["state.store"], string(state.Memory))), Dir: filepath.Join(w.o.StateDir, stateName(name)), Now: w.o.Now, Log: w.log,
+				Kind: state.Kind(cmp.Or(s.Config["state.store"], string(state.Memory))), Dir: filepath.Join(w.o.StateDir, stateName(name)), Now: w.o.Now, Log: w.log, Warnings: w.warningsOf(name),
 			})
 			if errors.Is(err, state.ErrInUse) {
 				continue

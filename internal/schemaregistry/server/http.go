@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -79,7 +80,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, media string) (an
 func (s *Server) errorResponse(r *http.Request, err error) (int, []byte) {
 	var f *failure
 	if !errors.As(err, &f) {
-		s.o.Log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+		s.failed("answer", fmt.Errorf("%s %s: %w", r.Method, r.URL.Path, err))
 		f = &failure{http.StatusInternalServerError, 50001, "Internal Server Error"}
 	}
 	return f.status, encode(struct {

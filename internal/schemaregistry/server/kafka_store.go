@@ -167,7 +167,6 @@ func (k *KafkaStore) follow(ctx context.Context) {
 		if errors.As(err, &denied) {
 			k.setDenied(err)
 		}
-		k.o.Log.Warn("cannot read the schemas topic; retrying", "topic", k.o.Topic, "error", err)
 		k.o.Warnings.Set(warnUnreadable, k.o.Topic, "The schema registry does not see new schemas of other registries: "+err.Error())
 		backoff.Wait(ctx, followRetryDelay)
 	}

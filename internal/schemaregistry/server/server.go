@@ -12,14 +12,18 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/connectd/connectd/connect"
 )
 
 // Options configure a Server.
 type Options struct {
 	// Store is the log; the Server opens and closes it.
 	Store Store
-	// Log receives errors whose details are not returned to clients; nil discards them.
+	// Log receives the warnings if Warnings is nil; nil discards them.
 	Log *slog.Logger
+	// Warnings receives errors whose details are not returned to clients.
+	Warnings *connect.Warnings
 	// Compatibility is the default compatibility level; "" means BACKWARD.
 	Compatibility string
 	// Timeout limits the duration of a write; default 30 s.
@@ -47,6 +51,9 @@ var _ http.Handler = (*Server)(nil)
 func New(ctx context.Context, o Options) (*Server, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Warnings == nil {
+		o.Warnings = connect.NewWarnings(o.Log)
 	}
 	if o.Timeout == 0 {
 		o.Timeout = 30 * time.Second
@@ -77,7 +84,14 @@ func (s *Server) apply(r Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.state.apply(r); err != nil {
-		s.o.Log.Warn("ignored an invalid record in the schemas topic", "key", string(r.Key), "error", err)
+		s.o.Warnings.Note("internal_record_ignored", "schemas", fmt.Sprintf("The schema registry has ignored an invalid record in its topic, so a schema or setting may be missing. Key %s: %v", r.Key, err))
+	}
+}
+
+// failed reports why a client gets an internal error.
+func (s *Server) failed(what string, err error) {
+	if !errors.Is(err, context.Canceled) { // the client has gone
+		s.o.Warnings.Note("registry_request_failed", what, "A request to the schema registry has failed, and its client has to repeat it. The registry could not "+what+": "+err.Error())
 	}
 }
 
@@ -98,7 +112,7 @@ func read[T any](ctx context.Context, s *Server, question func(*state) (T, error
 	defer cancel()
 	if err := s.o.Store.Sync(ctx); err != nil {
 		var none T
-		s.o.Log.Error("cannot read the schemas topic to its end", "error", err)
+		s.failed("read the schemas topic to its end", err)
 		return none, storeFailed("Error while reading the Kafka store")
 	}
 	return ask()
@@ -124,7 +138,7 @@ func (s *Server) write(ctx context.Context, what string, decide func(*state) ([]
 	case errors.Is(err, errTooLarge):
 		return tooLarge()
 	}
-	s.o.Log.Error("cannot write to the schemas topic", "operation", what, "error", err)
+	s.failed("write to the schemas topic", err)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return timedOut(what + " operation timed out")
 	}
