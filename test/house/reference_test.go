@@ -32,7 +32,7 @@ func TestReferenceHasMembersAndHeaders(t *testing.T) {
 // answers are the routes whose answers have a type.
 var answers = map[string]string{
 	"InstanceStatus": "GET /connectors/{name}/status", "TaskReport": "GET /connectors/{name}/status",
-	"ConfigInfos": "PUT /connector-plugins/{plugin}/config/validate", "body": "GET /health",
+	"ConfigInfos": "PUT /connector-plugins/{plugin}/config/validate", "body": "GET /health", "ConnectorStatus": "GET /connectors/{name}/status",
 }
 
 // members are the members of JSON answers that begin with connectd_.

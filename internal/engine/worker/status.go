@@ -27,7 +27,7 @@ type Status struct {
 // ConnectorStatus is the state of a connector, apart from its tasks.
 type ConnectorStatus struct {
 	InstanceStatus
-	// Warnings are conditions of the connector itself that need attention: kind, subject, message, count and since.
+	// Warnings are about the connector itself, in the same form as those of tasks.
 	Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
 }
 
