@@ -95,6 +95,9 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
+	if err := stores.failure(dir); err != nil {
+		return nil, fmt.Errorf("%s is still being closed after an error: %w", dir, err)
+	}
 	lock, err := pebble.LockDirectory(dir, t.tables.o.fs)
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
@@ -106,9 +109,9 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 	o := &pebble.Options{
 		FS:    t.tables.o.fs, // Pebble's default adds disk health checks, whose goroutine outlives a failed open
 		Cache: t.tables.cache, Lock: lock, Logger: diskLog{t.tables.o.Warnings, s},
-		DisableWAL: true, MemTableSize: diskMemtable, MaxOpenFiles: 512,
+		DisableWAL: true, MemTableSize: diskMemtable, MemTableStopWritesThreshold: diskStall, MaxOpenFiles: 512,
 		EventListener: &pebble.EventListener{
-			BackgroundError: s.fail,
+			BackgroundError: s.backgroundError,
 			DataCorruption: func(info pebble.DataCorruptionInfo) { // the default is Fatalf
 				s.damaged.Store(true)
 				s.fail(info.Details)
@@ -122,6 +125,9 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 	o.EnsureDefaults()
 	s.options = o
 	if err := os.RemoveAll(filepath.Join(dir, restoreDir)); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	if err := errors.Join(removeLogs(dir), checkSpace(o.FS, dir)); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	_, err = os.Stat(filepath.Join(dir, damagedMark))

@@ -150,7 +150,7 @@ func (s *diskStore) writeBatch(changes *overlay, p position) error {
 		err = b.Commit(pebble.NoSync)
 	}
 	if err == nil {
-		_, err = s.db.AsyncFlush()
+		err = s.flush()
 	}
 	return errors.Join(err, s.readers.renew())
 }
@@ -167,18 +167,13 @@ func (s *diskStore) setPosition(w pebble.Writer, p position) error {
 func (s *diskStore) close() error {
 	err := s.wait()
 	if s.writing != nil {
-		// The database can only be closed after the write. Until then it is locked.
-		go func() {
-			<-s.written
-			s.release()
-		}()
-		return err
+		return errors.Join(err, s.releaseAfterWrite())
 	}
 	if s.damaged.Load() {
 		err = errors.Join(err, os.WriteFile(filepath.Join(s.dir, damagedMark), nil, 0o644))
 	} else if err == nil && s.pos.commits > 0 {
 		s.pos.at = s.now() // the store is up to date as of now
-		err = errors.Join(s.writeBatch(s.fresh, s.pos), s.db.Flush())
+		err = s.writeBatch(s.fresh, s.pos)
 	}
 	return errors.Join(err, s.release())
 }

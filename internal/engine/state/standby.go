@@ -43,6 +43,14 @@ type storeUse struct {
 	mu        sync.Mutex
 	tasks     map[string]int           // how many tasks have a store open, by path
 	refreshed map[string]chan struct{} // closed at the end of a refresh
+	closing   sync.Map                 // the errors of databases that are still locked, by directory
+}
+
+// failure returns the error of a database that has failed and is still locked; nil for others.
+func (u *storeUse) failure(dir string) error {
+	found, _ := u.closing.Load(dir)
+	err, _ := found.(error)
+	return err
 }
 
 // refresh begins a refresh unless the store is open, and returns the function that ends it.
