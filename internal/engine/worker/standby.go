@@ -46,7 +46,8 @@ func (w *Worker) homes(s topics.ConnectorState) []string {
 	return workers[:min(len(workers), replicas+1)]
 }
 
-// startStandby keeps the standby copies of this worker up to date until the returned function is called.
+// startStandby keeps the standby copies of this worker up to date, and removes unused state, until the returned function is
+// called.
 func (w *Worker) startStandby() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -54,6 +55,8 @@ func (w *Worker) startStandby() (stop func()) {
 		defer close(done)
 		ends := map[kafka.TopicPartition]int64{}
 		for backoff.Wait(ctx, cmp.Or(w.o.StandbyInterval, standbyInterval)) {
+			removal := w.removeUnusedState(ctx, func() { clear(ends) })
+			w.o.Warnings.Check(warnStateNotRemoved, w.o.StateDir, "The local state of a deleted connector still takes space", removal)
 			for _, name := range w.config.Names() {
 				s, _ := w.config.Connector(name)
 				var err error
