@@ -25,6 +25,7 @@ const (
 	RolesFile        = "rest.roles.file"
 	MaskSecrets      = "rest.mask.secrets"
 	WorkerLabels     = "worker.labels"
+	PreviousTopics   = "group.previous.topics"
 	LogFormat        = "log.format"
 	LogLevel         = "log.level"
 	TransactionBytes = "task.transaction.max.bytes"
@@ -117,6 +118,7 @@ func storageKeys() []connect.ConfigKey {
 		connect.IntKey("status.storage.partitions", 5, "Number of partitions of that topic.").Validate(connect.AtLeast(-1)),
 		connect.StringKey("offset.storage.file.filename", "", "File with the offsets of a standalone worker. At the first start they are copied to the offsets topic, which is used from then on.").
 			Nullable(),
+		connect.ListKey(PreviousTopics, "", "Internal topics that the group has used so far and gives up on purpose. Without it, a worker with other internal topics than its group is refused."),
 		connect.ListKey(WorkerLabels, "", "Labels of this worker. A connector with worker.affinity runs only on workers with that label."),
 		connect.IntKey("worker.sync.timeout.ms", 3000, "Accepted for compatibility with Kafka Connect; has no effect.").
 			Validate(connect.AtLeast(0)),

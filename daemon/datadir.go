@@ -123,8 +123,7 @@ func (d *dataDir) instance() (string, error) {
 	path := filepath.Join(d.path, instanceFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		text = []byte(rand.Text())
-		err = writeFile(path, append(text, '\n'))
+		return d.renewInstance()
 	}
 	if err != nil {
 		return "", environmentError("data.dir %s: %w", d.path, err)
@@ -132,6 +131,15 @@ func (d *dataDir) instance() (string, error) {
 	id := strings.TrimSpace(string(text))
 	if !instanceID.MatchString(id) {
 		return "", environmentError("data.dir %s: the file \"instance\" contains %q instead of a worker id: delete it", d.path, text)
+	}
+	return id, nil
+}
+
+// renewInstance generates the worker's group.instance.id.
+func (d *dataDir) renewInstance() (string, error) {
+	id := rand.Text()
+	if err := writeFile(filepath.Join(d.path, instanceFile), []byte(id+"\n")); err != nil {
+		return "", environmentError("data.dir %s: %w", d.path, err)
 	}
 	return id, nil
 }

@@ -25,7 +25,7 @@ func (d *daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 	if len(errs) > 0 {
 		return worker.Options{}, configError("worker configuration is invalid and contains the following %d error(s):\n%w", len(errs), errs)
 	}
-	instance, err := d.dir.instance()
+	membership, err := d.membership(plugins)
 	if err != nil {
 		return worker.Options{}, err
 	}
@@ -39,10 +39,7 @@ func (d *daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 		ShowSecrets:  !s.Bool(config.MaskSecrets),
 		GracefulStop: s.Millis("task.shutdown.graceful.timeout.ms"),
 		Override:     worker.OverridePolicy{Name: s.String("connector.client.config.override.policy"), Allowed: s.List("connector.client.config.override.allowlist")},
-		Membership: worker.Membership{
-			Instance: instance, URL: d.advertised().scheme + d.workerID() + "/", Labels: s.List(config.WorkerLabels), Machine: machine(), Session: s.Millis("session.timeout.ms"),
-			Rebalance: s.Millis("rebalance.timeout.ms"), Heartbeat: s.Millis("heartbeat.interval.ms"), ReturnDelay: s.Millis("scheduled.rebalance.max.delay.ms"),
-		},
+		Membership:   membership,
 		SessionKeys: topics.SessionKeyOptions{
 			Algorithm: s.String("inter.worker.key.generation.algorithm"), Bits: s.Int("inter.worker.key.size"), TTL: s.Millis("inter.worker.key.ttl.ms"),
 		},

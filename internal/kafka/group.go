@@ -172,6 +172,8 @@ func (c *Cluster) DeleteGroup(ctx context.Context, group string) error {
 type GroupMember struct {
 	// ClientID and Host are those of the member's connection.
 	ClientID, Host string
+	// Instance is the group.instance.id of a static member; "" for a dynamic one.
+	Instance string
 	// Metadata is the member's metadata for the group's protocol; empty while the group
 	// rebalances.
 	Metadata []byte
@@ -186,7 +188,11 @@ func (c *Cluster) GroupMembers(ctx context.Context, group string) (protocolType 
 		}
 		protocolType, members = groups[0].ProtocolType, nil
 		for _, m := range groups[0].Members {
-			members = append(members, GroupMember{m.ClientId, m.ClientHost, m.MemberMetadata})
+			member := GroupMember{ClientID: m.ClientId, Host: m.ClientHost, Metadata: m.MemberMetadata}
+			if m.GroupInstanceId != nil {
+				member.Instance = *m.GroupInstanceId
+			}
+			members = append(members, member)
 		}
 		return kerr(groups[0].Err)
 	})

@@ -57,6 +57,25 @@ type Generation struct {
 	over chan struct{}
 	mu   sync.Mutex
 	lost error
+	// safe is the time until which the group does not remove the member for its silence.
+	safe time.Time
+}
+
+// Recent reports whether the coordinator has confirmed the membership within half a session. If not, the process may have
+// been suspended or cut off, and others may have its work; Member.Confirm finds out.
+func (g *Generation) Recent() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := time.Now()
+	// The monotonic clock stands still while a machine sleeps, and the other one can be set back.
+	return g.lost == nil && now.Before(g.safe) && now.Round(0).Before(g.safe)
+}
+
+// confirmed records that the coordinator has accepted a request that was sent at this time.
+func (g *Generation) confirmed(sent time.Time, session time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.safe = sent.Add(session / 2)
 }
 
 // Lost returns nil if the group is only rebalancing, so that the member may still commit its
@@ -135,6 +154,7 @@ func (m *Member) join(ctx context.Context) (*Generation, error) {
 	// The coordinator holds a follower's SyncGroup until the leader's has arrived: on a shared
 	// connection, the request of a leader in the same process would wait for it.
 	err = m.c.onGroupConn(ctx, m.o.Group, func(b *sarama.Broker) error {
+		g.confirmed(time.Now(), m.o.SessionTimeout) // g is dropped if the request fails
 		resp, err := b.SyncGroup(sync)
 		if err != nil {
 			return err
@@ -242,9 +262,13 @@ func (m *Member) heartbeat(ctx context.Context, g *Generation) error {
 	within, cancel := context.WithTimeout(ctx, m.o.Heartbeat)
 	defer cancel()
 	return m.c.onGroupCoordinator(within, m.o.Group, func(b *sarama.Broker) error {
+		sent := time.Now()
 		resp, err := b.Heartbeat(&sarama.HeartbeatRequest{Version: 3, GroupId: g.Group, GenerationId: g.Generation, MemberId: g.Member, GroupInstanceId: g.Instance})
 		if err != nil {
 			return err
+		}
+		if resp.Err == sarama.ErrNoError || resp.Err == sarama.ErrRebalanceInProgress {
+			g.confirmed(sent, m.o.SessionTimeout)
 		}
 		return kerr(resp.Err)
 	})

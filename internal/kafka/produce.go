@@ -37,9 +37,9 @@ type requestBatch struct {
 
 // sendRound sends the next batch of every waiting partition, with one request per broker, and
 // processes the responses. progress reports whether any batch was acknowledged. err is the last
-// error; retriable errors are only returned if there was no progress.
-func (p *Producer) sendRound() (progress bool, err error) {
-	flights, err := p.plan()
+// error; retriable errors are only returned if there was no progress. The arguments are the results of plan.
+func (p *Producer) sendRound(flights []*produceRequest, unplanned error) (progress bool, err error) {
+	err = unplanned
 	var wg sync.WaitGroup
 	for i, f := range flights {
 		if i == len(flights)-1 {

@@ -19,6 +19,9 @@ type ProducerOptions struct {
 	TransactionTimeout time.Duration
 	// KeepCompression compresses each record as it was when it was read, instead of with compression.type.
 	KeepCompression bool
+	// MayWrite is called right before records are sent, also when they are sent again. Its error fails Flush. It is for
+	// producers that no transactional id fences; nil for none.
+	MayWrite func(context.Context) error
 }
 
 // Producer writes record sets, with one batch per partition in flight. It must be used by one
@@ -216,7 +219,13 @@ func (p *Producer) Flush(ctx context.Context) error {
 		return p.fail(err)
 	}
 	for attempt, unknown := 0, 0; len(p.waiting) > 0; {
-		progress, err := p.sendRound()
+		flights, err := p.plan()
+		if p.opts.MayWrite != nil { // after plan, which may have waited for a broker
+			if err := p.opts.MayWrite(ctx); err != nil {
+				return p.fail(err)
+			}
+		}
+		progress, err := p.sendRound(flights, err)
 		err = checkUnknownTopic(err, &unknown)
 		if err != nil && !isRetriable(err) {
 			return p.fail(p.denied(err))

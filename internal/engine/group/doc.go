@@ -8,5 +8,8 @@
 // then another one gets it.
 //
 // The group does not guarantee that a task runs only once: a worker may not notice for a while that it has been removed.
-// That is what the transactional ids of the tasks are for.
+// That is what the transactional ids of the tasks are for, and for tasks without one, the lease (lease.go).
+//
+// A worker whose settings or address do not fit is refused (fit.go). It checks that itself before it joins, against the
+// members (admit.go) and against what the group has used so far (record.go). The leader checks it for those that join together.
 package group

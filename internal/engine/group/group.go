@@ -3,11 +3,13 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +28,8 @@ const (
 	protocol = "connectd"
 	// warnSessionLost is the kind of the warning that the worker is no longer a member of its group.
 	warnSessionLost = "worker_group_session_lost"
+	// warnNotApplied is the kind of the warning that the worker cannot apply its assignment.
+	warnNotApplied = "worker_group_assignment_failed"
 	// leaveTimeout limits how long a worker that stops waits for the brokers.
 	leaveTimeout = 3 * time.Second
 	// retryDelay is the pause after an assignment that could not be applied.
@@ -35,13 +39,21 @@ const (
 // errNotAssigned means that no assignment has been applied yet.
 var errNotAssigned = errors.New("no assignment yet")
 
-// Options configure a Group. All fields but Warnings are required.
+// Options configure a Group. All fields but Previous, Probe and Warnings are required.
 type Options struct {
 	Cluster *kafka.Cluster
-	// Group is group.id. Instance is group.instance.id: it has to survive restarts, so that the worker can rejoin without
-	// waiting for its previous session to time out.
-	Group, Instance string
-	Self            Worker
+	// Group is group.id.
+	Group string
+	// Self is this worker. Its Instance has to survive restarts, so that it can rejoin without waiting for its previous session
+	// to time out.
+	Self Worker
+	// Renew gives the worker a new Instance that survives restarts, since another process has the same one.
+	Renew func() (instance string, err error)
+	// Probe returns Worker.Process of whoever answers at the URL of a worker.
+	Probe func(ctx context.Context, url string) (process string, err error)
+	// Topics are the internal topics, by setting; one is ConfigTopic. Previous are topics that the group gives up on purpose.
+	Topics   map[string]string
+	Previous []string
 	// Session is session.timeout.ms, Rebalance rebalance.timeout.ms, Heartbeat heartbeat.interval.ms, and ReturnDelay
 	// scheduled.rebalance.max.delay.ms.
 	Session, Rebalance, Heartbeat, ReturnDelay time.Duration
@@ -67,6 +79,8 @@ type Group struct {
 
 	round   int64                // see claim; belongs to the goroutine that joins, like waits
 	waits   map[string]time.Time // when tasks of absent workers are assigned to others
+	record  record               // the newest one that this worker knows
+	ids     map[string]string    // of its internal topics, by setting
 	session atomic.Int32         // the last generation
 
 	confirms coalesce.Calls[struct{}]
@@ -78,20 +92,44 @@ type Group struct {
 	lost    error             // why this worker is not a member at present
 }
 
-// Join joins the group and applies the first assignment. It fails if workers of Kafka Connect are members of the group
-// after the session of a crashed one would have timed out.
-func Join(ctx context.Context, o Options) (*Group, error) {
+// New returns the membership of a worker that has not joined yet. It fails if the worker does not fit the group, and changes
+// nothing in the cluster.
+func New(ctx context.Context, o Options) (*Group, error) {
+	o.Self.Required, o.Self.Expected = merged(o.Self.Required, o.Topics), merged(o.Self.Expected)
 	g := &Group{
 		o: o, again: make(chan struct{}, 1), done: make(chan struct{}), waits: map[string]time.Time{}, changed: make(chan struct{}),
 		round: time.Now().UnixNano(),
 	}
+	if err := g.admit(ctx); err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+// merged returns a new map with all entries.
+func merged(all ...map[string]string) map[string]string {
+	out := map[string]string{}
+	for _, m := range all {
+		maps.Copy(out, m)
+	}
+	return out
+}
+
+// Join joins the group and applies the first assignment. The internal topics must exist. It fails if workers of Kafka Connect
+// are members of the group after the session of a crashed one would have timed out. The other methods can be called after it
+// has succeeded.
+func (g *Group) Join(ctx context.Context) error {
+	if err := g.identifyTopics(ctx); err != nil {
+		return err
+	}
+	o := &g.o
 	g.member = o.Cluster.NewMember(kafka.MemberOptions{
-		Group: o.Group, ProtocolType: protocolType, Instance: o.Instance, SessionTimeout: o.Session, RebalanceTimeout: o.Rebalance, Heartbeat: o.Heartbeat,
+		Group: o.Group, ProtocolType: protocolType, Instance: o.Self.Instance, SessionTimeout: o.Session, RebalanceTimeout: o.Rebalance, Heartbeat: o.Heartbeat,
 		Protocols: []kafka.Protocol{{Name: protocol, Metadata: g.claim}}, Assign: g.assign,
 	})
 	generation, err := g.next(ctx)
 	if err != nil {
-		return nil, errors.Join(err, g.resign())
+		return errors.Join(err, g.resign())
 	}
 	following, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
@@ -104,7 +142,7 @@ func Join(ctx context.Context, o Options) (*Group, error) {
 			g.o.Failed(err)
 		}
 	}()
-	return g, nil
+	return nil
 }
 
 // settled forgets requests to rebalance that the next assignment covers.
@@ -188,22 +226,27 @@ func (g *Group) next(ctx context.Context) (*kafka.Generation, error) {
 				return nil, fmt.Errorf("read the assignment of group %s: %w", g.o.Group, err)
 			}
 		}
-		if a.Refused != "" {
-			return nil, errors.New(a.Refused)
+		if reason := g.refusal(a); reason != "" {
+			return nil, g.refused(reason)
 		}
-		// After a restart, a static member gets its old assignment, which may have an old address.
-		if self, ok := a.Worker(g.o.Self.ID); ok && self.URL == g.o.Self.URL {
+		// After a restart, a static member gets its old assignment, which may have an old address or old settings.
+		if self, ok := a.Worker(g.o.Self.ID); ok && self.same(&g.o.Self) {
 			a.Generation = generation.Generation
 			g.session.Store(generation.Generation)
 			if err = g.o.Assigned(ctx, a); err == nil {
 				g.publish(generation, a.Workers)
+				g.o.Warnings.Clear(warnNotApplied, g.o.Group)
+				g.warnDifferences(a.Workers)
+				if a.Leader == self.ID {
+					g.keepRecord(ctx, generation, a.Workers)
+				}
 				return generation, nil
 			}
 			var denied *kafka.DeniedError
 			if errors.As(err, &denied) {
 				return nil, err
 			}
-			g.o.Log.Warn("cannot apply the assignment of the worker group; joining again", "error", err)
+			g.o.Warnings.Check(warnNotApplied, g.o.Group, "This worker cannot start the tasks that the group has assigned to it, and joins again", err)
 			if !backoff.Wait(ctx, retryDelay) {
 				return nil, fmt.Errorf("join group %s: %w", g.o.Group, err)
 			}
@@ -248,7 +291,9 @@ func (g *Group) follow(ctx context.Context, generation *kafka.Generation) error 
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, kafka.ErrReplaced):
-			return fmt.Errorf("another process has joined group %s with the same worker id, which means that it uses a copy of data.dir. Stop one of the two, and configure a separate data.dir for each", g.o.Group)
+			// The other process could not reach this one. With a new identity, the two do not replace each other in turns.
+			_, err := g.o.Renew()
+			return errors.Join(fmt.Errorf("another process has joined group %s with the same worker id, which means that it uses a copy of data.dir. Start this worker again, which gives it an identity of its own", g.o.Group), err)
 		}
 		return fmt.Errorf("lost membership of the worker group: %w", err)
 	}
@@ -274,7 +319,7 @@ func (g *Group) enter(ctx context.Context) (*kafka.Generation, error) {
 		}
 		if who := g.others(patience); who != "" {
 			if other == "" {
-				g.o.Log.Warn("the group has members that are not workers of connectd; waiting for their sessions to time out", "group", g.o.Group, "member", who, "timeout", (g.o.Session + g.o.Heartbeat).String())
+				g.o.Log.Info("the group has members that are not workers of connectd; waiting for their sessions to time out", "group", g.o.Group, "member", who, "timeout", (g.o.Session + g.o.Heartbeat).String())
 			}
 			other = who
 		}
@@ -282,10 +327,16 @@ func (g *Group) enter(ctx context.Context) (*kafka.Generation, error) {
 			if ctx.Err() != nil {
 				return nil, fmt.Errorf("join group %s: %w", g.o.Group, context.Cause(ctx))
 			}
-			return nil, fmt.Errorf("group.id %s is in use by %s. Workers of connectd cannot share a group with others: stop all of those first, or configure a separate group.id, "+
-				"config.storage.topic, offset.storage.topic and status.storage.topic", g.o.Group, other)
+			return nil, inUse(g.o.Group, other)
 		}
 	}
+}
+
+// inUse returns the error about a group with other members than workers. member describes one; it is "" if the brokers do not
+// show them to a client of the classic group protocol.
+func inUse(group, member string) error {
+	return fmt.Errorf("group.id %s is in use by %s. Workers of connectd cannot share a group with others: stop all of those first, or configure a separate group.id, "+
+		"config.storage.topic, offset.storage.topic and status.storage.topic", group, cmp.Or(member, "clients of another group protocol, such as consumers with group.protocol=consumer"))
 }
 
 // others describes a member of the group; "" if there is none.

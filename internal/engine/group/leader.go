@@ -4,10 +4,7 @@ package group
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
-	"net"
-	"net/url"
 	"slices"
 	"time"
 )
@@ -28,7 +25,11 @@ func (g *Group) assign(_ string, members map[string][]byte) (map[string][]byte, 
 		out[id] = encodeJSON(&Assignment{Refused: reason})
 		delete(claims, id)
 	}
-	if len(claims) == 0 {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(claims)), func(c *claim) bool { return c.Instance == g.o.Self.Instance }) {
+		// This worker does not fit, and may not even know the connectors. The others keep their tasks, and join again.
+		for id := range claims {
+			out[id] = encodeJSON(&Assignment{})
+		}
 		return out, nil
 	}
 	base := Assignment{Leader: g.o.Self.ID}
@@ -64,39 +65,4 @@ func (g *Group) waiting(worker string, now time.Time) bool {
 		time.AfterFunc(g.o.ReturnDelay, g.Rebalance)
 	}
 	return now.Before(until)
-}
-
-// refusals returns why workers cannot be members, by member id: the others could not reach a loopback address. Workers
-// that are running already stay.
-func refusals(claims map[string]*claim) map[string]string {
-	machines, unreachable := map[string]bool{}, ""
-	for _, c := range claims {
-		machines[c.Machine] = true
-		if c.Generation > 0 && isLoopback(c.URL) {
-			unreachable = c.URL
-		}
-	}
-	out := map[string]string{}
-	if len(machines) < 2 {
-		return out
-	}
-	for id, c := range claims {
-		switch {
-		case c.Generation > 0:
-		case isLoopback(c.URL):
-			out[id] = fmt.Sprintf("this worker advertises %s, which the other workers of its group cannot reach: set rest.advertised.host.name to the name of this host, and listeners to an address that they can reach", c.URL)
-		case unreachable != "":
-			out[id] = fmt.Sprintf("a worker of this group advertises %s, which this one cannot reach: set rest.advertised.host.name and listeners there, restart it, and start this one again", unreachable)
-		}
-	}
-	return out
-}
-
-func isLoopback(address string) bool {
-	u, err := url.Parse(address)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(u.Hostname())
-	return u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
 }

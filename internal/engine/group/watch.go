@@ -23,6 +23,9 @@ const (
 	patience      = 4
 )
 
+// warnNotRemoved is the kind of the warning that the tasks of a killed worker are taken over late.
+const warnNotRemoved = "worker_not_removed"
+
 // neighbour is the watched worker.
 type neighbour struct {
 	Worker
@@ -44,9 +47,9 @@ func (g *Group) watch(ctx context.Context) {
 		if !n.ended(ctx, g.o.Session) {
 			continue
 		}
-		g.o.Log.Warn("worker has ended without leaving the group; others take over its tasks", "worker", n.ID)
+		g.o.Log.Info("worker has ended without leaving the group; others take over its tasks", "worker", n.ID)
 		if err := g.o.Cluster.RemoveMember(ctx, g.o.Group, n.Instance); err != nil && ctx.Err() == nil {
-			g.o.Log.Warn("failed to remove the worker from the group; its tasks have to wait for the end of its session", "worker", n.ID, "error", err)
+			g.o.Warnings.Note(warnNotRemoved, n.ID, "The worker has ended, but could not be removed from the group, so its tasks wait for the end of its session: "+err.Error())
 		}
 		n = neighbour{Worker: next} // it has to be reached again first
 	}

@@ -57,6 +57,12 @@ type Worker struct {
 	Labels []string `json:"labels,omitempty"`
 	// Machine differs between machines; workers of others cannot reach a loopback address.
 	Machine string `json:"machine,omitempty"`
+	// Process differs for each start; see Options.Probe.
+	Process string `json:"process,omitempty"`
+	// Required are settings that must be the same on all workers, by name. Expected are those that should be. Whoever can
+	// describe the group can read them.
+	Required map[string]string `json:"required,omitempty"`
+	Expected map[string]string `json:"expected,omitempty"`
 }
 
 // claim is the metadata with which a worker joins.

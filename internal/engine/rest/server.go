@@ -4,6 +4,7 @@ package rest
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -128,6 +129,7 @@ type Server struct {
 	infos     infos
 	peers     *peers
 	signed    *signatures
+	process   string
 
 	herder  Herder        // set before ready is closed, then immutable
 	ready   chan struct{} // closed by SetHerder
@@ -145,7 +147,7 @@ func New(o Options) *Server {
 	}
 	audit := o.Log.With(ComponentKey, auditComponent)
 	o.Log = o.Log.With(ComponentKey, "rest")
-	s := &Server{o: o, audit: auditLog{to: audit, logged: map[string]time.Time{}}, peers: newPeers(o.Peers), signed: newSignatures(o), ready: make(chan struct{}), closing: make(chan struct{})}
+	s := &Server{process: rand.Text(), o: o, audit: auditLog{to: audit, logged: map[string]time.Time{}}, peers: newPeers(o.Peers), signed: newSignatures(o), ready: make(chan struct{}), closing: make(chan struct{})}
 	s.clusterID.Store(&o.ClusterID)
 	s.route()
 	return s
@@ -245,6 +247,7 @@ type endpoint struct {
 // ServeHTTP checks the request and routes it.
 func (f endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s := f.s
+	s.answerProbe(w, r)
 	for i := range s.o.Headers {
 		s.o.Headers[i].apply(w.Header(), time.Now())
 	}

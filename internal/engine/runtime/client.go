@@ -49,6 +49,8 @@ func (t *Task) openProducer(ctx context.Context) (*client, error) {
 			c.release()
 			return nil, err
 		}
+	} else if t.p.source != nil {
+		opts.MayWrite = t.o.MayWrite
 	}
 	if c.producer, err = c.cluster.NewProducer(ctx, opts); err != nil {
 		c.release()

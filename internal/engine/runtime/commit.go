@@ -70,6 +70,11 @@ func (c *committer) commit(ctx context.Context, tx *transaction) error {
 	if len(tx.positions) == 0 {
 		return nil
 	}
+	if !c.transactional && c.t.o.MayWrite != nil {
+		if err := c.t.o.MayWrite(ctx); err != nil {
+			return err
+		}
+	}
 	if err := c.task.Commit(ctx, tx.positions); ctx.Err() == nil {
 		c.t.o.warnings.Check(warnNotAcknowledged, c.t.o.Connector, "The connector could not acknowledge committed records, so its source may retain them. The next commit tries again", err)
 	}

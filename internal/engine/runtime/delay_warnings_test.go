@@ -23,13 +23,15 @@ func (s slowSink) Put(context.Context, *connect.Batch) error {
 	return nil
 }
 
+func (slowSink) mayWrite(context.Context) error { return nil }
+
 // The warning is added after delayedAfter, and removed when Put returns.
 func TestDelayedPutIsAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := TaskOptions{Connector: "c"}
 		o.setDefaults()
 		sink := slowSink{proceed: make(chan bool)}
-		out := &sinkOutput{t: &Task{o: o}, p: &pipeline{tx: &transaction{}, m: &metrics.Task{}}, task: sink}
+		out := &sinkOutput{t: &Task{o: o}, p: &pipeline{tx: &transaction{}, m: &metrics.Task{}}, task: sink, group: sink}
 		if f := out.write(&connect.Record{}); f != nil {
 			t.Fatal(f.err)
 		}

@@ -51,6 +51,9 @@ type TaskOptions struct {
 	// Confirm returns an error if the task must not run. It is called after the task has fenced its predecessor, and
 	// before it reads the source offsets; nil for none.
 	Confirm func(context.Context) error
+	// MayWrite returns an error that wraps ErrFenced if another worker may have run the task since Confirm. A source without
+	// transactions calls it before each write and acknowledgement; nil for none.
+	MayWrite func(context.Context) error
 	// OnTopic is called with the topics that the task reads or writes, repeatedly while there are
 	// records, on goroutines of the task; nil for none.
 	OnTopic func(topic string)

@@ -19,7 +19,14 @@ type sinkOutput struct {
 	t       *Task
 	p       *pipeline        // its transaction has the collected records
 	task    connect.SinkTask // nil until it has been started
-	putting bool             // the connector may report records
+	group   membership
+	putting bool // the connector may report records
+}
+
+// membership is that of a sink task in its consumer group.
+type membership interface {
+	// mayWrite returns errRejoin if other tasks may have the partitions by now.
+	mayWrite(ctx context.Context) error
 }
 
 var _ output = (*sinkOutput)(nil)
@@ -55,6 +62,9 @@ func (o *sinkOutput) put(ctx context.Context) error {
 		return "The sink has been writing one batch for " + delayedAfter.String() + ", and records are waiting: its target is slow, unavailable, or has no reader."
 	})()
 	for n := 1; ; n++ {
+		if err := o.group.mayWrite(ctx); err != nil {
+			return err
+		}
 		start := o.t.o.Now()
 		o.putting = true
 		err := o.task.Put(ctx, &tx.put)

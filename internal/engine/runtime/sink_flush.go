@@ -30,6 +30,9 @@ func (r *sinkRun) flush(ctx context.Context) error {
 		return nil
 	}
 	slices.SortFunc(reached, func(a, b connect.TopicOffset) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
+	if err := r.mayWrite(ctx); err != nil {
+		return err
+	}
 	durable, err := r.out.task.Flush(ctx, reached)
 	if err != nil {
 		return fmt.Errorf("flush: %w", err)

@@ -47,6 +47,7 @@ type sinkRun struct {
 	committed map[kafka.TopicPartition]int64
 	rewound   []connect.TopicOffset // offsets that the connector has requested
 	lag       map[kafka.TopicPartition]int64
+	accepted  map[int32]bool // task partitions whose state this run has opened
 	flushed   time.Time
 	first     bool           // no record has arrived yet
 	changes   []kafka.Record // for the changelogs; the memory is reused
@@ -57,7 +58,7 @@ var rejoinRetries = backoff.Policy{Initial: 600 * time.Millisecond, Max: 10 * ti
 
 // runSink runs the task until ctx ends or it fails.
 func (t *Task) runSink(ctx, hard context.Context) error {
-	r := &sinkRun{t: t, hard: hard, first: true, active: activeTopics{report: t.o.OnTopic}}
+	r := &sinkRun{t: t, hard: hard, first: true, accepted: map[int32]bool{}, active: activeTopics{report: t.o.OnTopic}}
 	defer r.close()
 	if err := r.open(ctx); err != nil {
 		return unlessStopped(ctx, err)
@@ -110,7 +111,7 @@ func (r *sinkRun) open(ctx context.Context) error {
 	if r.pipeline, err = t.newPipeline(ctx, r.client, r.w); err != nil {
 		return err
 	}
-	r.in, r.out = newTopicInput(t.p), &sinkOutput{t: t, p: r.pipeline}
+	r.in, r.out = newTopicInput(t.p), &sinkOutput{t: t, p: r.pipeline, group: r}
 	r.pipeline.output = r.out
 	r.restorer = &stateRestorer{t: t, p: r.pipeline, cluster: cluster}
 	r.fetcher = cluster.NewFetcher(kafka.FetcherOptions{Isolation: r.settings.Isolation, Warnings: t.o.warnings})
@@ -213,6 +214,24 @@ func (r *sinkRun) wakeWhenOver(ctx context.Context) (stop func()) {
 
 // isOver reports whether the generation has ended.
 func (r *sinkRun) isOver() bool { return isClosed(r.generation.Over) }
+
+// mayWrite returns errRejoin if the task is not a member of its consumer group any more. Nothing else keeps a task that was
+// suspended or cut off from writing old records after the newer ones of its successor. It only asks the group, and waits for
+// it, if the task has not heard from it recently.
+func (r *sinkRun) mayWrite(ctx context.Context) error {
+	for !r.generation.Recent() {
+		if r.generation.Lost() != nil || ctx.Err() != nil {
+			return errRejoin
+		}
+		if r.member.Confirm(ctx, r.generation) != nil {
+			r.t.waker.wait(ctx, confirmPause) // the heartbeats find out why
+		}
+	}
+	return nil
+}
+
+// confirmPause is the pause before a task asks its consumer group again.
+const confirmPause = 200 * time.Millisecond
 
 func isClosed(c <-chan struct{}) bool {
 	select {

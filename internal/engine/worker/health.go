@@ -36,15 +36,27 @@ func (w *Worker) Health() error {
 		err := f.Err()
 		var denied *kafka.DeniedError
 		if err != nil && !errors.As(err, &denied) { // it continues by itself once it has the right
-			err = fmt.Errorf("%w. Restart the worker after the cause has been fixed", err)
+			err = fmt.Errorf("%w. %s", err, f.advice)
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-// follower is a consumer of an internal topic; Err returns the error that has stopped it.
-type follower interface{ Err() error }
+// follower is a consumer of an internal topic.
+type follower struct {
+	// Err returns the error that has stopped it, and advice is what to do then.
+	Err    func() error
+	advice string
+}
+
+// What to do when an internal topic cannot be consumed. A restart creates a deleted one again, empty.
+const (
+	restartAdvice = "Restart the worker after the cause has been fixed"
+	configAdvice  = "If the topic was deleted, the connectors are gone after a restart: save them first with GET /connectors?expand=info. " + restartAdvice
+	offsetsAdvice = "If the topic was deleted, source connectors write all their records again after a restart: stop them first with PUT /connectors/NAME/stop, " +
+		"and set their offsets with PATCH /connectors/NAME/offsets before you resume them. " + restartAdvice
+)
 
 // watch adds warnings while a broker or all of them are unavailable, and while another worker uses the same topics.
 func (w *Worker) watch(status *topics.Status) {

@@ -29,6 +29,7 @@ func (s *setting) as(instance string) *setting {
 	other := *s
 	other.o.ID = instance + ":8083"
 	other.o.Membership = Membership{Instance: instance, URL: "http://" + other.o.ID + "/", Session: time.Second, Heartbeat: 100 * time.Millisecond}
+	other.o.Membership.Renew = func() (string, error) { return instance + "-renewed", nil }
 	other.o.Warnings = connect.NewWarnings(slog.New(slog.DiscardHandler))
 	return &other
 }

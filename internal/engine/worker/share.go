@@ -4,6 +4,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,6 +19,15 @@ type Membership struct {
 	// Instance is group.instance.id. It has to survive restarts, so that the worker can rejoin without waiting for its
 	// previous session to time out. If it is "", the worker does not join a group, and runs everything.
 	Instance string
+	// Renew gives the worker a new Instance, if another process has a copy of it.
+	Renew func() (instance string, err error)
+	// Process differs for each start. Probe returns that of the worker at a URL.
+	Process string
+	Probe   func(ctx context.Context, url string) (process string, err error)
+	// Required are settings that must be the same on all workers, apart from the internal topics; Expected should be.
+	Required, Expected map[string]string
+	// Previous is group.previous.topics.
+	Previous []string
 	// URL is the address of the REST API for other workers.
 	URL string
 	// Labels are worker.labels, and Machine identifies the machine.
@@ -40,18 +50,27 @@ type share struct {
 	leaving map[TaskID]bool
 }
 
-// join joins the group, and returns when the worker knows its share.
-func (w *Worker) join(ctx context.Context) error {
+// admit returns the group that the worker is going to join, or why it does not fit; nil if it joins none.
+func (w *Worker) admit(ctx context.Context) (*group.Group, error) {
 	o := w.o.Membership
 	if o.Instance == "" {
-		return w.assigned(ctx, &group.Assignment{Leader: w.o.ID, All: true})
+		return nil, nil
 	}
-	g, err := group.Join(ctx, group.Options{
-		Cluster: w.o.Cluster, Group: w.o.Group, Instance: o.Instance, Self: group.Worker{ID: w.o.ID, URL: o.URL, Instance: o.Instance, Labels: o.Labels, Machine: o.Machine},
+	return group.New(ctx, group.Options{
+		Cluster: w.o.Cluster, Group: w.o.Group, Renew: o.Renew, Probe: o.Probe, Previous: o.Previous,
+		Self:    group.Worker{ID: w.o.ID, URL: o.URL, Instance: o.Instance, Labels: o.Labels, Machine: o.Machine, Process: o.Process, Required: o.Required, Expected: o.Expected},
+		Topics:  map[string]string{group.ConfigTopic: w.o.Config.Topic, "offset.storage.topic": w.o.Offsets.Topic, "status.storage.topic": w.o.Status.Topic},
 		Session: o.Session, Rebalance: max(o.Rebalance, o.Session), Heartbeat: o.Heartbeat, ReturnDelay: o.ReturnDelay,
 		Jobs: w.jobs, Owned: w.owned, Assigned: w.assigned, Failed: w.fail, Warnings: w.o.Warnings, Log: w.log,
 	})
-	if err != nil {
+}
+
+// join joins the group that admit has returned, and returns when the worker knows its share.
+func (w *Worker) join(ctx context.Context, g *group.Group) error {
+	if g == nil {
+		return w.assigned(ctx, &group.Assignment{Leader: w.o.ID, All: true})
+	}
+	if err := g.Join(ctx); err != nil {
 		return err
 	}
 	w.mu.Lock()
@@ -283,6 +302,32 @@ func (w *Worker) confirm(ctx context.Context, name string, task int, version int
 		return errNotCurrent
 	}
 	return nil
+}
+
+// fence returns TaskOptions.Confirm and TaskOptions.MayWrite for one run of a task.
+func (w *Worker) fence(name string, task int, version int64) (confirm, mayWrite func(context.Context) error) {
+	w.mu.Lock()
+	g := w.group
+	w.mu.Unlock()
+	if g == nil {
+		return func(ctx context.Context) error { return w.confirm(ctx, name, task, version) }, nil
+	}
+	var lease group.Lease // in which the task was confirmed
+	confirm = func(ctx context.Context) error {
+		for {
+			lease = g.Lease()
+			if err := w.confirm(ctx, name, task, version); err != nil || lease == g.Lease() {
+				return err
+			}
+		}
+	}
+	return confirm, func(ctx context.Context) error {
+		err := lease.Check(ctx)
+		if errors.Is(err, group.ErrInterrupted) {
+			return fmt.Errorf("%w: %w", runtime.ErrFenced, err)
+		}
+		return err
+	}
 }
 
 // superseded reports whether another process has taken the place of this one in the group.

@@ -113,8 +113,8 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 			c.poke()
 		},
 		Retried: t.retried,
-		Confirm: func(ctx context.Context) error { return c.w.confirm(ctx, c.name, t.id, t.version) },
 	}
+	o.Confirm, o.MayWrite = c.w.fence(c.name, t.id, t.version)
 	if c.w.o.Metrics != nil {
 		o.Metrics = c.w.o.Metrics.Task(c.name, t.id)
 	}

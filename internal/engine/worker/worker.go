@@ -79,6 +79,10 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 
 // open reads the three internal topics concurrently, and joins the group.
 func (w *Worker) open(ctx context.Context) error {
+	g, err := w.admit(ctx) // first, so that a worker that does not fit creates no topics
+	if err != nil {
+		return err
+	}
 	w.o.Config.Changed = func(name string) { w.wake(name, nil) }
 	w.o.Config.Restart = func(r topics.Restart) { w.wake(r.Connector, &r) }
 	var wg sync.WaitGroup
@@ -99,23 +103,23 @@ func (w *Worker) open(ctx context.Context) error {
 	wg.Wait()
 	if w.config != nil {
 		w.closers = append(w.closers, w.config.Close)
-		w.followers = append(w.followers, w.config)
+		w.followers = append(w.followers, follower{w.config.Err, configAdvice})
 	}
 	if offsets != nil {
 		w.offsets = offsets
 		w.closers = append(w.closers, offsets.Close)
-		w.followers = append(w.followers, offsets)
+		w.followers = append(w.followers, follower{offsets.Err, offsetsAdvice})
 	}
 	if status != nil {
 		w.status = status
 		w.closers = append(w.closers, status.Close)
-		w.followers = append(w.followers, status)
+		w.followers = append(w.followers, follower{status.Err, restartAdvice})
 		w.watch(status)
 	}
 	if err := errors.Join(append(errs, context.Cause(ctx))...); err != nil {
 		return err
 	}
-	if err := w.join(ctx); err != nil {
+	if err := w.join(ctx, g); err != nil {
 		return err
 	}
 	keeping, cancel := context.WithCancel(context.Background())
