@@ -39,12 +39,16 @@ const (
 	keyDelivery         = "delivery"
 	keyExactlyOnce      = "exactly.once.support"
 	keyStateStore       = "state.store"
+	keyOffsetsMissing   = "state.offsets.missing"
 	keyMemory           = "memory.max.bytes"
 )
 
 // StateMissing is a key of stateful transforms, after the prefix transforms.<alias>. It says whether the
 // transform may start without state although the connector has offsets.
 const StateMissing = "state.missing"
+
+// keepState is the value of state.offsets.missing that accepts state without offsets.
+const keepState = "keep"
 
 // StandbyReplicas is on how many other workers of a group copies of a connector's state are kept.
 const StandbyReplicas = "state.standby.replicas"
@@ -234,6 +238,9 @@ func ownKeys() []connect.ConfigKey {
 		connect.LongKey(keyMemory, 0,
 			"Memory in bytes that the connector's tasks on one worker may use for records that are not committed yet and for state. When it is reached, the tasks wait instead of reading more. Not set: connector.memory.max.bytes of the worker.").
 			Nullable().Validate(connect.AtLeast(1<<20)).Low().In(groupState).Display(3, "SHORT", "Memory limit"),
+		connect.StringKey(keyOffsetsMissing, "fail",
+			"What a task does if it has state but no offsets: fail, since records that are read again would count twice, or keep the state.").
+			Validate(connect.OneOf("fail", keepState)).Low().In(groupState).Display(4, "SHORT", "Missing offsets"),
 		connect.DurationKey(RestartBackoff, time.Second,
 			"Pause in milliseconds before a failed connector or task is restarted for the first time; it doubles with each further restart.").
 			Low().In(groupRestart).Display(1, "SHORT", "Restart pause"),

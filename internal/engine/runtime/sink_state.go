@@ -31,8 +31,18 @@ func (r *sinkRun) openState(ctx context.Context, assigned []kafka.TopicPartition
 			own = append(own, tp.Partition)
 		}
 	}
-	if err := r.restorer.open(ctx, own, total, r.hasOffsets); err != nil || !r.chain.timed() {
+	lacksOffsets, err := r.lacksOffsets(ctx)
+	if err != nil {
 		return err
+	}
+	if err := r.restorer.open(ctx, own, total, r.hasOffsets, lacksOffsets); err != nil {
+		return err
+	}
+	for _, p := range own {
+		r.accepted[p] = true
+	}
+	if !r.chain.timed() {
+		return nil
 	}
 	r.load(kafka.TopicPartition{}, nil)
 	r.w.ctx, r.w.now = ctx, millis(r.t.o.Now)
@@ -44,6 +54,15 @@ func (r *sinkRun) openState(ctx context.Context, assigned []kafka.TopicPartition
 		return ended
 	}
 	return cmp.Or(r.out.put(ctx), ended) // the state of the timers that have fired is committed in either case
+}
+
+// lacksOffsets returns a function that reports whether the group has no offset for a task partition, in any topic that it has
+// read. Those that this run has accepted before pass: their offsets can only have gone with a deleted topic, which is a warning.
+func (r *sinkRun) lacksOffsets(ctx context.Context) (func(partition int32) bool, error) {
+	all, err := r.cluster.GroupOffsets(ctx, r.t.sinkGroup(), nil)
+	return func(partition int32) bool {
+		return !r.accepted[partition] && !slices.ContainsFunc(all, func(o kafka.TopicOffset) bool { return o.Partition == partition })
+	}, err
 }
 
 // hasOffsets reports whether the group has committed an offset for a task partition.

@@ -137,3 +137,20 @@ func (o *sourceOffsets) has(partition int32, belongs func(source connect.Value) 
 	}
 	return false
 }
+
+// lacks reports whether no committed offset can belong to a task partition of the connector, or to one after a Repartition.
+// A source partition without a number may belong to any task partition of the connector.
+func (o *sourceOffsets) lacks(partition int32, repartitioned bool) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, p := range o.by {
+		_, between := p.Partition.Get(repartitionMember)
+		number, _ := p.Partition.Get("partition")
+		switch {
+		case p.Offset.IsNull(), repartitioned && !IsTopicInput(p.Partition), !repartitioned && between:
+		case !number.IsInt(), TaskPartition(p.Partition) == partition:
+			return false
+		}
+	}
+	return true
+}

@@ -48,7 +48,8 @@ func (r *sourceRun) checkInputs(ctx context.Context) error {
 
 func (r *sourceRun) restore(ctx context.Context, own []int32, total int32) error {
 	hasOffsets := func(partition int32) bool { return r.out.c.offsets.has(partition, r.topics.isBeforeRepartition) }
-	if err := r.restorer.open(ctx, own, total, hasOffsets); err != nil {
+	lacksOffsets := func(partition int32) bool { return r.out.c.offsets.lacks(partition, false) }
+	if err := r.restorer.open(ctx, own, total, hasOffsets, lacksOffsets); err != nil {
 		return err
 	}
 	if !r.chain.timed() {

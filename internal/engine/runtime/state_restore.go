@@ -23,8 +23,9 @@ func (t *Task) changelog(s state.Step) string { return s.Changelog(t.o.Group, t.
 
 // open restores the state of these task partitions and closes what was open before. total is the number
 // of partitions of the connector, 0 if it is not known. hasOffsets reports whether an offset is
-// committed for a partition, which then must have state. Without stateful transforms, open does nothing.
-func (s *stateRestorer) open(ctx context.Context, partitions []int32, total int32, hasOffsets func(partition int32) bool) error {
+// committed for a partition, which then must have state; lacksOffsets whether none can belong to it, so that it must
+// have none. Without stateful transforms, open does nothing.
+func (s *stateRestorer) open(ctx context.Context, partitions []int32, total int32, hasOffsets, lacksOffsets func(partition int32) bool) error {
 	steps := s.t.p.chain.stateSteps()
 	if len(steps) == 0 {
 		return nil
@@ -34,8 +35,15 @@ func (s *stateRestorer) open(ctx context.Context, partitions []int32, total int3
 		total = max(total, p+1)
 	}
 	totals := s.t.p.chain.totals(total)
+	keep := s.t.p.framework.String(keyOffsetsMissing) == keepState
+	if keep {
+		lacksOffsets = nil
+	}
 	for i := range steps {
 		steps[i].Own = s.p.topics.ownership(s.t.p.chain.statefulStep(steps[i].Alias))
+		if keep && steps[i].Own != nil {
+			steps[i].Own.LacksOffsets = nil
+		}
 	}
 	if errs := checkKeyed(steps, s.t.p.props, totals); len(errs) > 0 {
 		return errs
@@ -54,7 +62,7 @@ func (s *stateRestorer) open(ctx context.Context, partitions []int32, total int3
 	slices.Sort(partitions)
 	tables, err := state.Open(ctx, state.Options{
 		Group: s.t.o.Group, Connector: s.t.o.Connector, Steps: steps, Partitions: partitions, Changelog: changelog{s.cluster},
-		HasOffsets: hasOffsets, Kind: state.Kind(s.t.p.framework.String(keyStateStore)), Dir: s.t.o.StateDir,
+		HasOffsets: hasOffsets, LacksOffsets: lacksOffsets, Kind: state.Kind(s.t.p.framework.String(keyStateStore)), Dir: s.t.o.StateDir,
 		Now: s.t.o.Now, Log: s.t.o.Log, Warnings: s.t.o.warnings, Crash: s.t.o.Crash,
 	})
 	if err != nil {

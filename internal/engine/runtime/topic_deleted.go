@@ -34,7 +34,7 @@ func (t *Task) survive(err error) error {
 		t.errorTopicRefused, t.errorTopicRetry = err, t.o.Now().Add(errorTopicPause)
 		return nil
 	case t.o.Offsets != nil && bad.Topic == t.o.Offsets.Topic():
-		return fmt.Errorf("the offsets topic %s was deleted, and with it the offsets of all source connectors; restart the worker to create it again: %w", bad.Topic, err)
+		return fmt.Errorf("the offsets topic %s was deleted, and with it the offsets of all source connectors; GET /health says how to continue: %w", bad.Topic, err)
 	case slices.ContainsFunc(t.p.chain.stateSteps(), func(s state.Step) bool { return t.changelog(s) == bad.Topic }):
 		return fmt.Errorf("the changelog topic %s was deleted, and with it the state of a transform: %w", bad.Topic, err)
 	case errorTopic:

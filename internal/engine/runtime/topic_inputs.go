@@ -162,7 +162,7 @@ func (ti *topicInputs) ownership(s *step) *state.Ownership {
 	return &state.Ownership{Partitions: st.own, HasOffsets: func(p int32) bool {
 		stored, err := ti.r.out.c.offsets.get(context.Background(), []connect.Value{repartitionSource(st.topic, p)})
 		return err == nil && !stored[0].IsNull()
-	}}
+	}, LacksOffsets: func(p int32) bool { return ti.r.out.c.offsets.lacks(p, true) }}
 }
 
 // isBeforeRepartition reports whether a source partition belongs to the task partitions of the connector: it is the

@@ -34,7 +34,7 @@
 //
 // Open uses a local store if it is complete, recent enough and has the same owner, and if the changelog
 // contains a checkpoint that continues it. Otherwise the state is restored from the start of the changelog.
-// If the connector has committed offsets but its state is missing, Open fails.
+// If the connector has committed offsets but its state is missing, or the reverse, Open fails.
 //
 // # Changelog format
 //

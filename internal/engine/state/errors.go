@@ -17,6 +17,8 @@ var (
 	ErrFormat = errors.New("changelog has a newer format")
 	// ErrMissing means that the connector has committed offsets but an empty changelog.
 	ErrMissing = errors.New("connector has offsets but its state is missing")
+	// ErrNoOffsets means that the changelog has state but the connector no offsets.
+	ErrNoOffsets = errors.New("connector has state but its offsets are missing")
 	// ErrShorter means that the changelog ends before the last known commit.
 	ErrShorter = errors.New("changelog ends before the last commit")
 	// ErrPartitions means that the partition count of the input has changed, so that keys would no

@@ -70,6 +70,9 @@ func (t *Tables) open(ctx context.Context, step int, partition int32) (*Table, e
 		table.uncount()
 		return nil, err
 	}
+	if err := r.checkOffsets(); err != nil {
+		return nil, errors.Join(err, table.close())
+	}
 	if m, ok := table.store.(*memoryStore); ok {
 		m.begun = t.now()
 	}

@@ -53,8 +53,8 @@ type Step struct {
 // Ownership lists the task partitions of a step that a task owns.
 type Ownership struct {
 	Partitions []int32
-	// HasOffsets is the same as in Options, for these partitions.
-	HasOffsets func(partition int32) bool
+	// HasOffsets and LacksOffsets are the same as in Options, for these partitions.
+	HasOffsets, LacksOffsets func(partition int32) bool
 }
 
 // Changelog reads changelog topics. They must exist, with a partition for each task partition, before Open is
@@ -84,6 +84,9 @@ type Options struct {
 	// HasOffsets reports whether the connector has committed offsets for a task partition. If so, Open fails
 	// when the state is missing or older than its last known commit. Nil means that there are no offsets.
 	HasOffsets func(partition int32) bool
+	// LacksOffsets reports whether no offset can belong to a task partition. If so, Open fails when it has state. Nil accepts
+	// all state.
+	LacksOffsets func(partition int32) bool
 
 	// Kind is the kind of store; empty means Memory.
 	Kind Kind
@@ -167,7 +170,7 @@ func (o Options) ownership(step int) Ownership {
 	if own := o.Steps[step].Own; own != nil {
 		return *own
 	}
-	return Ownership{o.Partitions, o.HasOffsets}
+	return Ownership{o.Partitions, o.HasOffsets, o.LacksOffsets}
 }
 
 func (o Options) check() error {
