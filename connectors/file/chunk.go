@@ -33,12 +33,15 @@ func (t *tail) readChunk(b *connect.Batch, limit int, last bool) (bool, error) {
 	}
 	chunk = chunk[:n]
 	whole := int64(n) == left
-	before := t.at.bytes
+	before, first := t.at, len(b.Records)
 	ends, err := t.cut(b, chunk, limit, last && whole)
+	lines := chunk[:t.at.bytes-before.bytes]
+	t.at.sum = before.sum.add(before.bytes, lines)
+	addSpan(b, first, span{before, t.at, lines})
 	switch {
 	case err != nil:
 		return false, err
-	case t.at.bytes > before:
+	case len(lines) > 0:
 		t.need, t.seen = 0, 0
 		return true, nil
 	case n > t.task.set.maxLine+1:
@@ -50,6 +53,33 @@ func (t *tail) readChunk(b *connect.Batch, limit int, last bool) (bool, error) {
 	}
 	t.need = 2 * len(chunk)
 	return true, nil
+}
+
+// span is a part of a file that records of a batch were made of. Batch.Tag has the spans, so that only records whose
+// positions are committed need a checksum.
+type span struct {
+	from, to filePosition
+	lines    []byte // nil if there is only one record, which ends at to
+}
+
+// addSpan sets the span of the records from index first on.
+func addSpan(b *connect.Batch, first int, s span) {
+	if first == len(b.Records) {
+		return
+	}
+	spans, _ := b.Tag.([]span)
+	for i := first; i < len(b.Records); i++ {
+		b.Records[i].Pos[2] = int64(len(spans))
+	}
+	b.Tag = append(spans, s)
+}
+
+// sumAt returns the checksum for the end of a line in the span.
+func (s *span) sumAt(position int64) checksum {
+	if position == s.to.bytes {
+		return s.to.sum
+	}
+	return s.from.sum.add(s.from.bytes, s.lines[:position-s.from.bytes])
 }
 
 // chunkSize returns a size that fits the number of records that the batch has room for. Bytes that
@@ -92,6 +122,9 @@ func (t *tail) emit(b *connect.Batch, line []byte, end int, ascii bool, now int6
 	d := &t.task.set.decoder
 	if d.format == formatCSV && t.header == nil {
 		return t.setHeader(line)
+	}
+	if before.bytes == 0 && d.format == formatJSON {
+		line = bytes.TrimPrefix(line, []byte(byteOrderMark))
 	}
 	if d.blank(line) {
 		return nil

@@ -85,7 +85,7 @@ func undouble(a *connect.Arena, field []byte) []byte {
 
 // parseHeader parses the names of the fields, which must be unique. It ignores a byte order mark.
 func parseHeader(line []byte, sep byte) ([]string, error) {
-	line = bytes.TrimPrefix(line, []byte("\xef\xbb\xbf"))
+	line = bytes.TrimPrefix(line, []byte(byteOrderMark))
 	var a connect.Arena
 	var header []string
 	seen := make(map[string]bool)

@@ -14,6 +14,9 @@ import (
 // shownBytes is the maximum length of a line in an error message.
 const shownBytes = 200
 
+// byteOrderMark is what some programs begin a file in UTF-8 with.
+const byteOrderMark = "\xef\xbb\xbf"
+
 // errorClass is the Java class of decoding errors in the dead letter queue.
 const errorClass = "org.apache.kafka.connect.errors.DataException"
 

@@ -13,8 +13,8 @@ import (
 // headBytes is the length of the beginning of a file that its identity includes.
 const headBytes = 256
 
-// identity distinguishes files, even after they have been renamed or their inodes have been reused:
-// the first bytes of a file that only grows never change.
+// identity finds a file again after it has been renamed or copied: the first bytes of a file that only
+// grows never change. Files with the same beginning are distinguished by the checksum of a position.
 type identity struct {
 	dev, ino uint64
 	head     int    // number of bytes that sum covers

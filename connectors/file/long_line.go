@@ -46,16 +46,16 @@ func (t *tail) readLong(b *connect.Batch, last bool) (bool, error) {
 		l.pos += int64(n)
 		t.seen = l.pos - t.at.bytes
 		if final {
-			t.emitLong(b, 0)
+			return true, t.emitLong(b, 0)
 		}
-		return n > 0 || final, nil
+		return n > 0, nil
 	}
 	l.pos += int64(at)
 	switch {
 	case piece[at] == '\n', at+1 < n && piece[at+1] != '\n', at+1 == n && final:
-		t.emitLong(b, 1)
+		return true, t.emitLong(b, 1)
 	case at+1 < n:
-		t.emitLong(b, 2)
+		return true, t.emitLong(b, 2)
 	case at == 0: // a \r at the end of the file
 		t.seen = l.pos + 1 - t.at.bytes
 		return false, nil
@@ -64,11 +64,18 @@ func (t *tail) readLong(b *connect.Batch, last bool) (bool, error) {
 }
 
 // emitLong adds the error record. end is the length of the line end.
-func (t *tail) emitLong(b *connect.Batch, end int64) {
+func (t *tail) emitLong(b *connect.Batch, end int64) error {
 	l, before := t.long, t.at
 	length := l.pos - t.at.bytes
+	sum, err := before.sum.addRange(t.f, before.bytes, l.pos+end)
+	if err != nil && !errors.Is(err, io.EOF) { // the next check finds a truncated file
+		return fmt.Errorf("read %s: %w", t.path, err)
+	}
 	t.step(length + end)
+	t.at.sum = sum
 	r := t.addRecord(b, b.Arena.Copy(l.prefix), t.task.now().UnixMilli())
 	r.Err = lineError(t.path, before, l.prefix, tooLong(length, t.task.set.maxLine))
 	t.long, t.seen, t.need = nil, 0, 0
+	addSpan(b, len(b.Records)-1, span{from: before, to: t.at})
+	return nil
 }

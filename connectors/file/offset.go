@@ -16,6 +16,7 @@ const (
 	positionField = "position"       // bytes
 	lineField     = "connectd_line"  // line number; null if lines were not counted
 	fileField     = "connectd_file"  // identity of the file, and the position that it belongs to
+	sumField      = "connectd_sum"   // checksum of the bytes before the position
 	bytesField    = "connectd_bytes" // written by earlier versions, whose position was in characters
 )
 
@@ -23,14 +24,15 @@ const (
 type filePosition struct {
 	bytes int64
 	lines int64 // number of lines before it; -1 if unknown
+	sum   checksum
 }
 
-// uncounted returns a position with an unknown line number.
+// uncounted returns a position whose line number and checksum are unknown.
 func uncounted(bytes int64) filePosition {
 	if bytes == 0 {
 		return filePosition{}
 	}
-	return filePosition{bytes: bytes, lines: -1}
+	return filePosition{bytes: bytes, lines: -1, sum: checksum{unknown: true}}
 }
 
 // storedOffset is a committed offset.
@@ -57,6 +59,7 @@ func offsetOf(at filePosition, id string) connect.Value {
 		{Key: connect.String(positionField), Value: connect.Int64(at.bytes)},
 		{Key: connect.String(lineField), Value: lines},
 		{Key: connect.String(fileField), Value: connect.String(id + "@" + strconv.FormatInt(at.bytes, 10))},
+		{Key: connect.String(sumField), Value: connect.String(at.sum.String())},
 	})
 }
 
@@ -80,6 +83,9 @@ func readOffset(p connect.Position) (storedOffset, bool) {
 	}
 	if lines, ok := p.Offset.Get(lineField); ok && lines.IsInt() {
 		s.at.lines = lines.Int()
+	}
+	if sum, _ := p.Offset.Get(sumField); s.known && sum.Kind() == connect.KindString {
+		s.at.sum = parseChecksum(sum.Str())
 	}
 	return s, true
 }

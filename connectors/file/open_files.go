@@ -81,13 +81,8 @@ func (t *tail) suspend(renamed bool) bool {
 	if t.moved || t.nameless && !renamed || !t.rotated.IsZero() {
 		return false
 	}
-	info, err := t.f.Stat()
-	if err != nil {
-		return false
-	}
-	t.modified = info.ModTime()
 	if err := t.close(); err != nil {
-		t.task.log.Warn("failed to close file", "file", t.path, "error", err)
+		t.task.log.Info("failed to close file", "file", t.path, "error", err) // it was only read
 	}
 	t.suspended = true
 	return true
@@ -113,7 +108,7 @@ func (t *tail) reopen() (bool, error) {
 			return t.finished(), nil
 		}
 	}
-	if t.lostIn = 0; err == nil && t.unchanged(info) && t.size <= t.at.bytes+t.seen {
+	if t.lostIn = 0; err == nil && t.unchanged(info) && !t.needsComparison() && t.size <= t.at.bytes+t.seen {
 		return false, nil
 	}
 	if t.retry = !t.task.reserve(); t.retry {
@@ -131,18 +126,14 @@ func (t *tail) reopen() (bool, error) {
 		t.retry = true
 		return false, nil // renamed just now: the next scan finds it
 	}
-	if path != t.path && (t.id.head == 0 || info.Size() < t.at.bytes || !t.id.startsWith(f)) {
+	if path != t.path && (t.id.head == 0 || !t.task.continues(f, info.Size(), t.id, t.at)) {
 		t.task.limit.release()
 		t.vanished() // the inode of a deleted file was reused
 		return true, f.Close()
 	}
 	t.setOpen(f)
-	t.size = -1 // makes checkSize compare the size and the beginning
+	t.unsure = true
 	return true, nil
-}
-
-func (t *tail) unchanged(info os.FileInfo) bool {
-	return info.Size() == t.size && info.ModTime().Equal(t.modified)
 }
 
 // finished gives up a suspended file whose name now refers to a different one, once it has been

@@ -47,7 +47,7 @@ func (t *sourceTask) findPaths() error {
 		}
 	}
 	if len(t.tails) == 0 {
-		t.warnings.Add(missingFile, t.set.pattern, "No regular file matches "+t.set.pattern+". The source waits for one; check the pattern.", 1)
+		t.warnings.Set(missingFile, t.set.pattern, "No regular file matches "+t.set.pattern+". The source waits for one; check the pattern.")
 		t.warned = true
 	} else if t.warned {
 		t.warnings.Clear(missingFile, t.set.pattern)

@@ -32,12 +32,12 @@ func (t *tail) resume() error {
 	if moved != nil {
 		return t.readMovedFirst(moved, s)
 	}
-	if s.id.head > 0 && s.id.startsWith(t.f) && s.at.bytes <= t.size {
+	if s.id.head > 0 && t.task.continues(t.f, t.size, s.id, s.at) {
 		t.at = s.at // same content in a different file, for example after a restore
 		return nil
 	}
 	if s.at.bytes > 0 && !covered {
-		t.task.warnings.Add(replacedFile, t.path, "The file "+t.path+" was replaced while the task was stopped, and the new one is read from its beginning. "+
+		t.task.warnings.Add(replacedFile, t.path, "The file "+t.path+" was replaced or rewritten while the task was stopped, and the new one is read from its beginning. "+
 			"Lines that were appended to the old one after the last commit are lost; keep renamed files in their directory until they have been read.", 1)
 	}
 	t.markProgress()
@@ -48,8 +48,7 @@ func (t *tail) resume() error {
 func (t *tail) storedForFile() *storedOffset {
 	var best *storedOffset
 	for _, s := range t.task.offsetsByInode[t.id.inode()] {
-		if s.at.bytes <= t.size && s.id.startsWith(t.f) &&
-			(best == nil || s.at.bytes > best.at.bytes) {
+		if (best == nil || s.at.bytes > best.at.bytes) && t.task.continues(t.f, t.size, s.id, s.at) {
 			best = s
 		}
 	}
@@ -98,7 +97,8 @@ func lastLineEnd(b []byte, last bool) int {
 // useUnverified continues at a position that was stored by Kafka Connect or an operator.
 func (t *tail) useUnverified(at filePosition) {
 	if at.bytes > t.size {
-		t.task.log.Warn("file is shorter than its offset, reading from the beginning", "file", t.path, "position", at.bytes, "size", t.size)
+		t.task.warnings.Add(replacedFile, t.path, fmt.Sprintf("The file %s has %d bytes and is shorter than its offset %d, so it is read from its beginning. "+
+			"If it was replaced, lines that were appended to the old one after the last commit are lost; otherwise correct the offset.", t.path, t.size, at.bytes), 1)
 		return
 	}
 	t.at = at
@@ -114,7 +114,7 @@ func (t *tail) findMoved(s *storedOffset) (moved *os.File, covered bool) {
 		if path == "" || path == filepath.Clean(t.path) {
 			continue
 		}
-		f, same := matchStored(path, s)
+		f, same := t.task.matchStored(path, s)
 		switch {
 		case f == nil:
 			continue
@@ -128,15 +128,15 @@ func (t *tail) findMoved(s *storedOffset) (moved *os.File, covered bool) {
 	return nil, covered
 }
 
-// matchStored opens path if it begins like the file of the offset and is at least as long. same
-// means that it has the same inode.
-func matchStored(path string, s *storedOffset) (f *os.File, same bool) {
+// matchStored opens path if it has the bytes that were read up to the offset. same means that it has the
+// same inode.
+func (t *sourceTask) matchStored(path string, s *storedOffset) (f *os.File, same bool) {
 	f, err := openFile(path)
 	if err != nil {
 		return nil, false
 	}
 	info, err := f.Stat()
-	if err != nil || info.Size() < s.at.bytes || !s.id.startsWith(f) {
+	if err != nil || !t.continues(f, info.Size(), s.id, s.at) {
 		f.Close()
 		return nil, false
 	}

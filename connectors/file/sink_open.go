@@ -37,7 +37,7 @@ func (s *sinkTask) openSink(ctx context.Context) (*os.File, error) {
 		if info, statErr := os.Stat(s.path); statErr != nil || info.Mode()&fs.ModeNamedPipe == 0 {
 			return nil, err
 		}
-		s.warnings.Add(pipeUnread, s.path, "The named pipe "+s.path+" has no reader. The sink waits for one.", 1)
+		s.warnings.Set(pipeUnread, s.path, "The named pipe "+s.path+" has no reader. The sink waits for one.")
 		if !backoff.Wait(ctx, readerWait) {
 			return nil, context.Cause(ctx)
 		}
@@ -73,7 +73,7 @@ func (s *sinkTask) writeStream(ctx context.Context, lines []byte) error {
 	defer context.AfterFunc(ctx, func() { _ = s.f.SetWriteDeadline(time.Now()) })()
 	_, err := s.f.Write(lines)
 	if errors.Is(err, syscall.EPIPE) {
-		s.warnings.Add(pipeUnread, s.path, "The reader of the named pipe "+s.path+" has closed it. The sink waits for a new one.", 1)
+		s.warnings.Set(pipeUnread, s.path, "The reader of the named pipe "+s.path+" has closed it. The sink waits for a new one.")
 	} else if err == nil {
 		s.warnings.Clear(pipeUnread, s.path)
 	}
@@ -91,7 +91,7 @@ func (s *sinkTask) checkName() error {
 		return fmt.Errorf("stat %s: %w", s.path, err)
 	}
 	if now, err := os.Stat(s.path); err != nil || inodeOf(now) != inodeOf(own) {
-		s.warnings.Add(fileRenamed, s.path, "The file "+s.path+" was renamed, and the sink still writes to it under its new name. Restart the task to create a new file.", 1)
+		s.warnings.Set(fileRenamed, s.path, "The file "+s.path+" was renamed, and the sink still writes to it under its new name. Restart the task to create a new file.")
 	} else {
 		s.warnings.Clear(fileRenamed, s.path)
 	}

@@ -34,6 +34,7 @@ type sourceTask struct {
 	warned         bool // there is a warning that no file matches
 	done           map[inode]finished
 	rescan         time.Time     // when to check for new paths and changes of any file
+	compareFrom    time.Time     // from when the next file may be compared completely
 	scans          int           // number of scans so far
 	cost           time.Duration // duration of the last scan
 	turn           int           // index of the tail that reads first in the next Poll
@@ -255,7 +256,7 @@ func (t *sourceTask) Position(b *connect.Batch, i int) connect.Position {
 		return t.stream.position()
 	}
 	r := &b.Records[i]
-	at := filePosition{bytes: r.Pos[0], lines: r.Pos[1]&linesMask - 1}
+	at := filePosition{bytes: r.Pos[0], lines: r.Pos[1]&linesMask - 1, sum: b.Tag.([]span)[r.Pos[2]].sumAt(r.Pos[0])}
 	return t.position(r.Source, r.Pos[1]>>linesBits, at)
 }
 

@@ -39,11 +39,13 @@ type tail struct {
 
 	held      *list.Element // element of sourceTask.open while f is open
 	suspended bool          // f was closed to free its descriptor; the state is still valid
-	modified  time.Time     // modification time of a suspended file
 	lostIn    int           // scan in which a suspended file was first missed, or 0
 	nameless  bool          // f is open but path does not exist
 	due       bool          // has to be read
 	retry     bool          // try again soon, even if the file does not change
+
+	modified time.Time // modification time of the file when it was last compared
+	unsure   bool      // the file has to be compared again, even with the same size and modification time
 
 	opened   bool      // the committed offsets have been applied
 	moved    bool      // f has a different name now
@@ -67,40 +69,13 @@ func (t *tail) read(b *connect.Batch, limit int) (bool, error) {
 			return false, err
 		}
 	}
-	if t.size <= t.at.bytes+t.seen {
-		if more, err := t.checkSize(); err != nil || !more {
-			return t.switchFile(b, limit, err)
+	more, err := t.checkFile()
+	if more && err == nil {
+		if did, err := t.readChunk(b, limit, false); did || err != nil {
+			return did, err
 		}
 	}
-	return t.readChunk(b, limit, false)
-}
-
-// checkSize updates the size of the file. If the file is shorter than what was read, or has a
-// different beginning, it was truncated and is read from the beginning.
-func (t *tail) checkSize() (bool, error) {
-	info, err := t.f.Stat()
-	if err != nil {
-		return false, fmt.Errorf("stat %s: %w", t.path, err)
-	}
-	size := info.Size()
-	if size == t.size {
-		return false, nil
-	}
-	if size < t.at.bytes || !t.id.startsWith(t.f) {
-		t.task.log.Warn("file was truncated, reading from the beginning", "file", t.path, "read", t.at.bytes, "size", size)
-		if t.size > t.at.bytes {
-			t.task.warnings.Add(truncatedFile, t.path, "The file "+t.path+" was truncated before it had been read completely, and the remaining lines are lost. Rename files instead, or truncate them later.", 1)
-		}
-		t.at, t.seen, t.long, t.header = filePosition{}, 0, nil, nil
-	}
-	t.size, t.grew = size, t.task.now()
-	t.seen = min(t.seen, max(size-t.at.bytes, 0))
-	if t.id.head < headBytes && size > int64(t.id.head) || t.at == (filePosition{}) {
-		if err := t.identify(); err != nil {
-			return false, err
-		}
-	}
-	return t.size > t.at.bytes+t.seen, nil
+	return t.switchFile(b, limit, err)
 }
 
 // identify updates the identity of f.
@@ -188,10 +163,14 @@ func (t *tail) open() (bool, error) {
 		return false, t.close() // renamed to this path, and another tail has not finished it
 	}
 	t.grew = t.task.now()
-	if err := t.begin(); err != nil {
+	if err = t.begin(); err == nil && t.at.sum.unknown {
+		t.at.sum, err = checksumOf(t.f, t.at.bytes)
+		t.markProgress()
+	}
+	if err != nil {
 		return false, errors.Join(err, t.close())
 	}
-	t.opened = true
+	t.opened, t.modified = true, time.Time{}
 	t.task.owners[t.id.inode()] = t
 	t.task.watch.addFile(t.f.Name(), t.path)
 	return true, t.loadHeader()
@@ -202,6 +181,7 @@ const (
 	missingFile   = "file_missing"
 	truncatedFile = "file_truncated_unread"
 	replacedFile  = "file_replaced"
+	rewrittenFile = "file_rewritten"
 )
 
 // reportMissing reports once that the file does not exist. With a pattern, that is no warning,
@@ -212,7 +192,7 @@ func (t *tail) reportMissing() {
 	case t.task.glob:
 		t.task.log.Info("file was deleted", "file", t.path)
 	default:
-		t.task.warnings.Add(missingFile, t.path, "The file "+t.path+" does not exist. The source waits for it; check the path.", 1)
+		t.task.warnings.Set(missingFile, t.path, "The file "+t.path+" does not exist. The source waits for it; check the path.")
 	}
 	t.missing = true
 }
@@ -222,7 +202,7 @@ func (t *tail) reportMissing() {
 func (t *tail) begin() error {
 	old, ok := t.task.done[t.id.inode()]
 	switch {
-	case ok && old.at.bytes <= t.size && old.id.startsWith(t.f):
+	case ok && t.task.continues(t.f, t.size, old.id, old.at):
 		delete(t.task.done, t.id.inode())
 		t.at = old.at
 	case !t.opened:

@@ -98,10 +98,10 @@ func TestPositionCountsCharactersAndBytes(t *testing.T) {
 	if err := task.scan(b, 10); err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []filePosition{{4, 1}, {11, 2}, {16, 3}} {
+	for i, want := range []filePosition{{bytes: 4, lines: 1}, {bytes: 11, lines: 2}, {bytes: 16, lines: 3}} {
 		position := task.Position(b, i)
 		s, ok := readOffset(position)
-		if !ok || !s.known || s.at != want || s.path != path {
+		if !ok || !s.known || s.at.bytes != want.bytes || s.at.lines != want.lines || s.path != path {
 			t.Errorf("line %d: got %+v, want %+v", i, s, want)
 		}
 	}
@@ -109,7 +109,7 @@ func TestPositionCountsCharactersAndBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := fmt.Sprintf(`{"position":16,"connectd_line":3,"connectd_file":"%s@16"}`, id)
+	want := fmt.Sprintf(`{"position":16,"connectd_line":3,"connectd_file":"%s@16","connectd_sum":"0-0-128878f1"}`, id)
 	if got := jsonOf(task.Position(b, 2).Offset); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -32,7 +32,7 @@ type inotify struct {
 func newWatcher(log *slog.Logger) watcher {
 	fd, err := syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK)
 	if err != nil {
-		log.Warn("cannot watch files, polling instead", "error", err)
+		log.Info("cannot watch files, polling instead", "error", err)
 		return sleeper{}
 	}
 	return &inotify{f: os.NewFile(uintptr(fd), "inotify"), log: log, dirs: map[string]bool{}, names: map[int32]string{}}
@@ -66,7 +66,7 @@ func (w *inotify) add(path string, events uint32) (id int, ok bool) {
 	}
 	if !w.failed {
 		w.failed = true
-		w.log.Warn("cannot watch file, polling all files instead", "file", path, "error", err)
+		w.log.Info("cannot watch file, polling all files instead", "file", path, "error", err)
 	}
 	return 0, false
 }
