@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/connectorjson"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // ConnectorFile is a connector configuration read from a file.
@@ -24,17 +25,23 @@ type ConnectorFile struct {
 
 // ReadConnector reads a connector file: a properties file, the configuration as an object in JSON or
 // YAML, or the body of a POST /connectors request. The name is taken from the body or from the key
-// "name".
+// "name"; without either, it is that of the file without its extension.
 func ReadConnector(path string) (ConnectorFile, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return ConnectorFile{}, fmt.Errorf("read connector: %w", err)
 	}
-	return ParseConnector(path, text)
+	return parseConnector(path, text, strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
 }
 
-// ParseConnector parses the text of a connector file. The extension of the path decides on the format.
+// ParseConnector parses the text of a connector file, which must have a name. The extension of the path decides on the
+// format.
 func ParseConnector(path string, text []byte) (ConnectorFile, error) {
+	return parseConnector(path, text, "")
+}
+
+func parseConnector(path string, text []byte, defaultName string) (ConnectorFile, error) {
+	text = textfile.Decode(text)
 	c, err := ConnectorFile{Path: path}, error(nil)
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".json":
@@ -51,6 +58,9 @@ func ParseConnector(path string, text []byte) (ConnectorFile, error) {
 	}
 	if c.Name == "" {
 		c.Name = c.Config["name"]
+	}
+	if _, named := c.Config["name"]; c.Name == "" && !named && c.Config["connector.class"] != "" { // other files are no connectors
+		c.Name = defaultName
 	}
 	if c.Name == "" {
 		return c, fmt.Errorf("%s: the connector has no name: set \"name\"", path)
@@ -72,9 +82,9 @@ func (c *ConnectorFile) fromJSON(text []byte) error {
 		return c.setConfig(text)
 	}
 	var request struct {
-		Name         string          `json:"name"`
-		Config       json.RawMessage `json:"config"`
-		InitialState string          `json:"initial_state"`
+		Name         connectorjson.Name `json:"name"`
+		Config       json.RawMessage    `json:"config"`
+		InitialState string             `json:"initial_state"`
 		// GET /connectors/{name} returns these as well.
 		Tasks, Type json.RawMessage
 	}
@@ -83,7 +93,7 @@ func (c *ConnectorFile) fromJSON(text []byte) error {
 	if err := dec.Decode(&request); err != nil {
 		return fmt.Errorf("read JSON: %w", err)
 	}
-	c.Name, c.InitialState = request.Name, request.InitialState
+	c.Name, c.InitialState = string(request.Name), request.InitialState
 	return c.setConfig(request.Config)
 }
 

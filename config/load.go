@@ -5,7 +5,6 @@ package config
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // Sources are where settings come from. Each overrides the ones before it.
@@ -67,7 +67,7 @@ func Load(s Sources) (Settings, connect.ConfigErrors, error) {
 }
 
 func readFile(path string) (map[string]string, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read settings: %w", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // ParseProperties parses Java's properties format: "key=value", "key: value" or "key value",
@@ -14,6 +16,7 @@ import (
 // the line number.
 func ParseProperties(text string) (map[string]string, error) {
 	props := make(map[string]string)
+	text = string(textfile.Decode([]byte(text)))
 	lines := strings.Split(strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n"), "\n")
 	for i := 0; i < len(lines); i++ {
 		first := i

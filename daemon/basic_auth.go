@@ -9,12 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 var jaasFile = regexp.MustCompile(`\bfile\s*=\s*(?:"([^"]*)"|([^\s;]+))`)
@@ -49,7 +49,7 @@ func basicAuth(s config.Settings, kafkaOpts string) (func(user, password string)
 // readPasswords reads a file with lines of the form user=password. An empty file and an empty password are errors. Kafka
 // Connect lets everybody in then.
 func readPasswords(path string) (map[string]string, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the passwords: %w", err)
 	}
@@ -87,7 +87,7 @@ func (d *daemon) roles(passwords bool) (*rest.Roles, error) {
 	if !passwords && !slices.ContainsFunc(d.listeners, func(l restListener) bool { return l.certificates != tls.NoClientCert }) {
 		return nil, errors.New("all users would be anonymous: set rest.extension.classes for passwords, or ssl.client.auth for client certificates")
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the roles: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // jaasEntry is an entry of a JAAS file with a single login module.
@@ -32,7 +33,7 @@ func readJAAS(kafkaOpts string) (entries map[string]jaasEntry, path string, err 
 		return nil, "", errNoJAAS
 	}
 	path = strings.Trim(option[1], `"`)
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, path, fmt.Errorf("read the JAAS file: %w", err)
 	}

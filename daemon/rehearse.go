@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 const testHelp = `Runs the transforms of a connector on given records, without a worker, and compares the
@@ -74,7 +74,7 @@ type testRecord struct {
 }
 
 func testFile(ctx context.Context, w io.Writer, plugins List, path string) (ok bool, err error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return false, err
 	}

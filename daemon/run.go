@@ -147,6 +147,11 @@ func readConnectors(files []string) ([]config.ConnectorFile, error) {
 		if err != nil {
 			return nil, configError("%w", err)
 		}
+		for _, other := range out {
+			if other.Name == c.Name {
+				return nil, configError("%s and %s both have the connector %s: set another \"name\" in one of them", other.Path, c.Path, c.Name)
+			}
+		}
 		out = append(out, c)
 	}
 	return out, nil

@@ -36,6 +36,9 @@ func (h *hoistField) Apply(c *connect.Context, r *connect.Record, emit connect.E
 		emit(r)
 		return nil
 	}
+	if h.field == "" {
+		return connect.DataErrorf("hoist field: field is empty, but the fields of a struct need names")
+	}
 	if v.IsNull() && !s.Optional() {
 		return connect.DataErrorf("hoist field: null used for required field: %q, schema type: %s", h.field, s.Type())
 	}

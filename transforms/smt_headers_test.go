@@ -237,3 +237,11 @@ func BenchmarkSMT(b *testing.B) {
 		})
 	}
 }
+
+func TestHoistFieldNeedsANameForStructs(t *testing.T) {
+	r := rec(t, `"k"`, `"v"`)
+	r.ValueSchema = connect.StringSchema
+	if _, err := connecttest.NewStep(mustBuild(t, "HoistField$Value", props{"field": ""})).Apply(r); err == nil {
+		t.Error("a field without a name is accepted")
+	}
+}

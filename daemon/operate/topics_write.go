@@ -17,6 +17,7 @@ import (
 	"github.com/connectd/connectd/daemon/client"
 	"github.com/connectd/connectd/daemon/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 const (
@@ -41,7 +42,7 @@ func newTopicsWrite() *cobra.Command {
 
 // write sends the records of standard input in batches. After an error, those of earlier batches have been written.
 func (s *session) write(ctx context.Context, topic string, create bool) error {
-	lines := bufio.NewScanner(s.in)
+	lines := bufio.NewScanner(textfile.NewReader(s.in))
 	lines.Buffer(nil, maxLine)
 	batch := browse.NewRecords{Create: create}
 	written, size := 0, 0

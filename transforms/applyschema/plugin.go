@@ -6,13 +6,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
 	"github.com/connectd/connectd/internal/convert/avro"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // How long reading the schema from the registry may take when the task is created, which delays all changes of the
@@ -112,7 +112,7 @@ func declared(ctx context.Context, c connect.Config, find Subjects) (*schema.Sch
 	}
 	text := c.String("schema")
 	if file := c.String("schema.file"); file != "" {
-		b, err := os.ReadFile(file)
+		b, err := textfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("read schema: %w", err)
 		}

@@ -5,11 +5,11 @@ package avro
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // readerSchema is the value of reader.schema: where the schema comes from as which
@@ -35,7 +35,7 @@ func parseReaderSchema(value string) (readerSchema, error) {
 	case isSubject:
 		return parseReaderSubject(subject)
 	case isFile || strings.HasSuffix(value, ".avsc"):
-		text, err := os.ReadFile(path)
+		text, err := textfile.Read(path)
 		if err != nil {
 			return readerSchema{}, fmt.Errorf("the file cannot be read: %w", err)
 		}

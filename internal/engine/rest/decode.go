@@ -18,6 +18,7 @@ import (
 	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // Malformed JSON results in status 500, not 400, as in Kafka Connect: clients rely on it.
@@ -27,7 +28,7 @@ func readBody(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse request: %w", err)
 	}
-	if len(bytes.TrimSpace(text)) == 0 {
+	if text = textfile.Decode(text); len(bytes.TrimSpace(text)) == 0 {
 		return nil, fmt.Errorf("request body is missing; expected a JSON object")
 	}
 	return text, nil
@@ -35,7 +36,7 @@ func readBody(r *http.Request) ([]byte, error) {
 
 // decodeObject reads a body that has one JSON object with known members, and nothing else.
 func decodeObject(body io.Reader, to any) error {
-	dec := json.NewDecoder(body)
+	dec := json.NewDecoder(textfile.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(to); err != nil {
 		return plainly(err)
@@ -62,10 +63,10 @@ func decodeCreate(r *http.Request) (createRequest, error) {
 		return out, err
 	}
 	var body struct {
-		Name         *string         `json:"name"`
-		Config       members         `json:"config"`
-		InitialState *string         `json:"initial_state"`
-		Offsets      json.RawMessage `json:"initial_offsets"`
+		Name         *connectorjson.Name `json:"name"`
+		Config       members             `json:"config"`
+		InitialState *string             `json:"initial_state"`
+		Offsets      json.RawMessage     `json:"initial_offsets"`
 	}
 	if err := decodeObject(bytes.NewReader(text), &body); err != nil {
 		return out, fmt.Errorf("parse request: %w (valid members are name, config, initial_state and initial_offsets)", err)
@@ -77,7 +78,7 @@ func decodeCreate(r *http.Request) (createRequest, error) {
 		return out, err
 	}
 	if body.Name != nil {
-		out.name = strings.TrimSpace(*body.Name)
+		out.name = strings.TrimSpace(string(*body.Name))
 	} else {
 		out.name = out.config["name"]
 	}
@@ -242,6 +243,9 @@ func decodePositions(r *http.Request) ([]connect.Position, error) {
 	if v.Kind() != connect.KindMap {
 		return nil, fmt.Errorf("parse request: expected a JSON object")
 	}
+	if err := checkMembers(v, "offsets"); err != nil {
+		return nil, err
+	}
 	list, _ := v.Get("offsets")
 	return positions(list, "offsets")
 }
@@ -269,9 +273,22 @@ func positions(list connect.Value, name string) ([]connect.Position, error) {
 		if e.Kind() != connect.KindMap {
 			return nil, fmt.Errorf("parse request: elements of %s must be objects", name)
 		}
+		if err := checkMembers(e, "partition", "offset"); err != nil { // a misspelt offset would reset the partition
+			return nil, err
+		}
 		partition, _ := e.Get("partition")
 		offset, _ := e.Get("offset")
 		out = append(out, connect.Position{Partition: connect.Clone(partition), Offset: connect.Clone(offset)})
 	}
 	return out, nil
+}
+
+// checkMembers refuses unknown members of an object, except those that connectd adds to its answers.
+func checkMembers(object connect.Value, valid ...string) error {
+	for _, m := range object.Map() {
+		if name := m.Key.Str(); !slices.Contains(valid, name) && !strings.HasPrefix(name, "connectd_") {
+			return fmt.Errorf("parse request: unknown member %q (valid members are %s)", name, strings.Join(valid, " and "))
+		}
+	}
+	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/textfile"
 )
 
 // maxBody limits the size of a request body.
@@ -156,6 +157,7 @@ func (c *call) body() (*avroschema.JSON, error) {
 	if err != nil {
 		return nil, fail(http.StatusBadRequest, "The request body could not be read")
 	}
+	data = textfile.Decode(data)
 	if len(bytes.TrimSpace(data)) == 0 || string(bytes.TrimSpace(data)) == "null" {
 		return nil, fail(http.StatusUnprocessableEntity, "The request body must not be null")
 	}

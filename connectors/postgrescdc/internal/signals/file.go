@@ -118,6 +118,7 @@ func (c *fileChannel) read(ctx context.Context, f io.ReadSeeker, from offset.Fil
 
 func (c *fileChannel) deliver(ctx context.Context, line []byte, next offset.FilePosition) bool {
 	a := Arrival{Channel: "file", Advance: func(p *offset.Channels) { p.File = next }}
+	line = bytes.TrimPrefix(line, []byte("\ufeff")) // a byte order mark
 	if len(bytes.TrimSpace(line)) == 0 {
 		a.NoSignal = true
 		return c.out(ctx, a)
