@@ -40,6 +40,8 @@ type PluginInfo struct {
 	// Prefixes are the beginnings of keys that the user completes, such as
 	// column.mask.with.4.chars.
 	Prefixes []string
+	// Renamed has the present names of keys by those of earlier versions, which have no effect. It is used for hints.
+	Renamed map[string]string
 	// Validate checks rules that involve several keys. It must not access other systems. It is
 	// optional.
 	Validate func(Config) ConfigErrors
@@ -90,7 +92,10 @@ type SinkPlugin struct {
 	Defaults map[string]string
 	New      func() Connector
 	NewTask  func() SinkTask
-	Probe    func(ctx context.Context, c Config) ConfigErrors
+	// HoldsOutput means that readers see nothing of a Put before the next Flush, as with a transaction, and that Flush is
+	// cheap. The engine then flushes whenever the task has caught up with its topics, and once a second otherwise.
+	HoldsOutput bool
+	Probe       func(ctx context.Context, c Config) ConfigErrors
 }
 
 // TransformContext is what the engine passes to a new transform or predicate.
@@ -120,7 +125,10 @@ type TransformPlugin struct {
 	// copies bytes unless converters are set then reads and writes JSON without schemas instead, and
 	// reads keys as strings.
 	NeedsFields bool
-	New         func(t TransformContext) (Transform, error)
+	// Routes means that the transform may change the topic of a record. The copies of a [TopicCopier] are then created
+	// with their first records, not in advance.
+	Routes bool
+	New    func(t TransformContext) (Transform, error)
 }
 
 // PredicatePlugin describes a predicate.

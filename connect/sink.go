@@ -25,6 +25,9 @@ type SinkTaskContext struct {
 	// Seek makes the engine continue these partitions from other offsets, starting with the next
 	// Put. It may only be called from Open and Put.
 	Seek func(offsets []TopicOffset)
+	// InputPartitions returns the number of partitions of the topic that the records of the current Put were read from,
+	// whatever transforms have named it. It may only be called from Put.
+	InputPartitions func() int32
 }
 
 // SinkTask writes records to an external system.

@@ -21,7 +21,8 @@ func byTablePlugins() []connect.TransformPlugin {
 				Config:   connect.Define(byTableKeys(cacheKey, keyField)...),
 				Validate: validateByTable,
 			},
-			New: func(t connect.TransformContext) (connect.Transform, error) { return newByTable(t, keyField) },
+			Routes: true,
+			New:    func(t connect.TransformContext) (connect.Transform, error) { return newByTable(t, keyField) },
 		}
 	}
 	return []connect.TransformPlugin{

@@ -205,6 +205,7 @@ func contentRouterPlugin() connect.TransformPlugin {
 			Config: scriptKeys(connect.StringKey("topic.expression", "", "Expression that returns the topic, such as value.op == 'u' ? 'updates' : null. Null keeps the topic.").
 				Require().Validate(checkScript(false)).High()),
 		},
+		Routes: true,
 		New: func(t connect.TransformContext) (connect.Transform, error) {
 			program, err := compileScript(t.Config.String("topic.expression"), false)
 			if err != nil {

@@ -27,7 +27,8 @@ func outboxPlugin() connect.TransformPlugin {
 			Config:   connect.Define(append(outboxTableKeys(), outboxRouteKeys()...)...),
 			Validate: validateOutbox,
 		},
-		New: newOutbox,
+		Routes: true,
+		New:    newOutbox,
 	}
 }
 

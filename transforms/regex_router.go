@@ -33,7 +33,8 @@ func regexRouterPlugin() connect.TransformPlugin {
 				return nil
 			},
 		},
-		New: newRegexRouter,
+		Routes: true,
+		New:    newRegexRouter,
 	}
 }
 

@@ -30,7 +30,8 @@ func routePlugin() connect.TransformPlugin {
 			),
 			Validate: validateRoute,
 		},
-		New: newRoute,
+		Routes: true,
+		New:    newRoute,
 	}
 }
 
@@ -103,15 +104,15 @@ func newRoute(t connect.TransformContext) (connect.Transform, error) {
 	return r, nil
 }
 
-// Apply sets the topic. If it changes, the partition is chosen by the key again.
+// Apply sets the topic. The record keeps its partition if it has one, as with the other routers.
 func (r *router) Apply(c *connect.Context, rec *connect.Record, emit connect.Emit) error {
 	r.env.Record, r.env.Arena = rec, c.Arena
 	topic, err := r.choose()
 	if err != nil {
 		return fmt.Errorf("route: %w", err)
 	}
-	if topic != "" && topic != rec.Topic {
-		rec.Topic, rec.Partition = topic, connect.NoPartition
+	if topic != "" {
+		rec.Topic = topic
 	}
 	emit(rec)
 	return nil

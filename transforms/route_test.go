@@ -41,13 +41,13 @@ func TestRoute(t *testing.T) {
 
 func TestRouteKeepsKeyAndValue(t *testing.T) {
 	r := rec(t, `"k"`, `1`)
-	r.RawKey, r.RawValue = []byte("k"), []byte("1")
+	r.RawKey, r.RawValue, r.Partition = []byte("k"), []byte("1"), 2
 	step := connecttest.NewStep(mustBuild(t, "Route", props{"rules": "value == 1 -> one"}))
 	out, err := step.Apply(r)
 	if err != nil || len(out) != 1 {
 		t.Fatal(err)
 	}
-	if string(out[0].RawValue) != "1" || out[0].Partition != connect.NoPartition || out[0].Timestamp != 1000 {
+	if string(out[0].RawValue) != "1" || out[0].Partition != 2 || out[0].Timestamp != 1000 {
 		t.Errorf("%+v", out[0])
 	}
 }

@@ -23,7 +23,8 @@ func timestampRouterPlugin() connect.TransformPlugin {
 					Validate(checkSimpleDate).High(),
 			),
 		},
-		New: newTimestampRouter,
+		Routes: true,
+		New:    newTimestampRouter,
 	}
 }
 

@@ -39,7 +39,8 @@ func unwrapPlugin() connect.TransformPlugin {
 				return append(refuseRemoved(c, "drop.tombstones", deleteModeKey, rule, hint), refuseRemoved(c, "delete.handling.mode", deleteModeKey, rule, hint)...)
 			},
 		},
-		New: newUnwrap,
+		Routes: true,
+		New:    newUnwrap,
 	}
 }
 

@@ -205,3 +205,32 @@ func TestDoctorOfPostgres(t *testing.T) {
 		t.Errorf("fatal %t, %v:\n%s", fatal, err, out.String())
 	}
 }
+
+func TestHintsForKeysOfEarlierVersions(t *testing.T) {
+	check, err := daemon.Validator(plugins)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, _ := base(connect.KindSource, "PostgresConnector")
+	delete(config, "topic.prefix")
+	info := check.Plugins.Source("PostgresConnector")
+	for old := range info.Renamed {
+		config[old] = "a"
+	}
+	infos, err := check.Validate(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for old, now := range info.Renamed {
+		if info.Config.Key(now) == nil || !slices.ContainsFunc(infos.Warnings, func(w string) bool { return strings.Contains(w, old) && strings.Contains(w, "use "+now) }) {
+			t.Errorf("no hint leads from %s to %s: %q", old, now, infos.Warnings)
+		}
+	}
+	var all []string
+	for _, c := range infos.Configs {
+		all = append(all, c.Value.Errors...)
+	}
+	if len(all) != 1 || !strings.Contains(all[0], "found database.server.name") {
+		t.Errorf("the errors are %q", all)
+	}
+}

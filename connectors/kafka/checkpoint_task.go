@@ -134,7 +134,7 @@ func (k *checkpointTask) update(ctx context.Context) error {
 		return err
 	}
 	if !found {
-		k.t.Warnings.Add(warnNoSyncs, k.translator.topic, "There are no offset syncs, so no offsets are translated. MirrorSourceConnector writes them with emit.offset-syncs.enabled=true and the same offset-syncs.topic.location.", 1)
+		k.t.Warnings.Set(warnNoSyncs, k.translator.topic, "There are no offset syncs, so no offsets are translated. MirrorSourceConnector writes them with emit.offset-syncs.enabled=true and the same offset-syncs.topic.location.")
 		return nil
 	}
 	k.t.Warnings.Clear(warnNoSyncs, k.translator.topic)
@@ -142,23 +142,32 @@ func (k *checkpointTask) update(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	failed := map[string]string{}
 	for _, group := range groups {
 		if !k.groups.MatchString(group) {
 			continue
 		}
 		offsets, err := k.offsets(ctx, k.source, group)
 		if err != nil {
-			k.t.Log.Warn("failed to read the offsets of a group, retrying", "group", group, "error", err)
+			failed[group] = "The offsets of the group cannot be read on the source cluster, so they are not translated. Allow the connector to describe the group, or add it to " + groupsExcludeKey + ": " + err.Error()
 			continue
 		}
 		for _, o := range offsets {
 			k.translate(group, o)
 		}
 	}
+	if ctx.Err() == nil {
+		k.t.Warnings.Replace(warnGroupUnread, failed)
+	}
 	return nil
 }
 
-const warnNoSyncs = "no_offset_syncs"
+// Kinds of warnings.
+const (
+	warnNoSyncs       = "no_offset_syncs"
+	warnGroupUnread   = "group_offsets_not_read"
+	warnGroupUnsynced = "group_offsets_not_committed"
+)
 
 // groupTimeout limits the time for one group, whose offsets may be pending in a transaction.
 const groupTimeout = 5 * time.Second
@@ -194,6 +203,7 @@ func (k *checkpointTask) translate(group string, o kafka.TopicOffset) {
 // commitTranslated commits the translated offsets for groups that have no members on the target cluster. As in
 // MirrorMaker, offsets there never go back.
 func (k *checkpointTask) commitTranslated(ctx context.Context) {
+	failed := map[string]string{}
 	for group, offsets := range k.translated {
 		current, err := k.offsets(ctx, k.target, group)
 		if err == nil {
@@ -206,9 +216,12 @@ func (k *checkpointTask) commitTranslated(ctx context.Context) {
 				err = k.target.CommitOffsets(ctx, kafka.Memberless(group), newer)
 			}
 		}
-		if err != nil && !errors.Is(err, kafka.ErrActiveGroup) && ctx.Err() == nil {
-			k.t.Log.Warn("failed to commit translated offsets, retrying", "group", group, "error", err)
+		if err != nil && !errors.Is(err, kafka.ErrActiveGroup) {
+			failed[group] = "The translated offsets cannot be committed on the target cluster, where the group would read records again. Check that the copies exist and that the worker may read them with this group: " + err.Error()
 		}
+	}
+	if ctx.Err() == nil {
+		k.t.Warnings.Replace(warnGroupUnsynced, failed)
 	}
 }
 

@@ -47,15 +47,14 @@ var sourceConfig = connect.Define(
 	connect.StringKey(topicKey, topicReference, "Output topic. ${topic} is replaced by the name of the input topic.").
 		Validate(connect.NonEmpty).High(),
 	connect.StringKey(startKey, "earliest",
-		"Where to start reading a partition without a committed offset, or with an offset that is out of range. none fails the task.").
-		Validate(connect.OneOf("earliest", "latest", "none")),
+		"Where to start reading a partition without a committed offset, or with an offset that is out of range: earliest, latest, by_duration:PT1H for the last hour, or none, which fails the task.").
+		Validate(kafka.CheckOffsetReset),
 	connect.StringKey(isolationKey, "read_committed", "read_committed skips records of open and aborted transactions; read_uncommitted returns them.").
 		Validate(connect.OneOf("read_committed", "read_uncommitted")),
-	connect.BoolKey(preserveKey, false, "Whether to write a record to the partition with the same number as its input partition, instead of selecting the partition by its key."),
+	connect.BoolKey(preserveKey, false, "Whether to write a record to the partition with the same number as its input partition, instead of selecting the partition by its key. Output topics get at least as many partitions as their input topics."),
 	connect.DurationKey(refreshKey, 30*time.Second, "Interval at which the connector checks for new topics and partitions.").
 		Validate(connect.AtLeast(100)),
-	connect.StringKey(aliasKey, "source", "Name of the source cluster in source partitions.").
-		Validate(connect.NonEmpty),
+	connect.StringKey(aliasKey, "source", "Name of the source cluster in source partitions."),
 	connect.ListKey(sourceServers, "", "Brokers of the source cluster. If it is not set, the worker's own cluster is used. All other client settings have the prefix source.cluster. too.").
 		Nullable(),
 	connect.StringKey(partitionsKey, "", "Partitions that are assigned to the task. Set by the connector.").Nullable().Low(),
@@ -66,7 +65,7 @@ var sourceConfig = connect.Define(
 var sinkConfig = connect.Define(
 	connect.StringKey(topicKey, topicReference, "Output topic. ${topic} is replaced by the name of the input topic.").
 		Validate(connect.NonEmpty).High(),
-	connect.BoolKey(preserveKey, false, "Whether to write a record to the partition with the same number as its input partition, instead of selecting the partition by its key."),
+	connect.BoolKey(preserveKey, false, "Whether to write a record to the partition with the same number as its input partition, instead of selecting the partition by its key. Output topics get at least as many partitions as their input topics."),
 	connect.ClassKey(targetKeyConv, byteArray, "Converter for keys. Its options have the prefix target.key.converter."),
 	connect.ClassKey(targetValConv, byteArray, "Converter for values. Its options have the prefix target.value.converter."),
 	connect.ClassKey(targetHeadConv, plainHeader,

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"sync"
 
 	"github.com/connectd/connectd/connect"
@@ -15,8 +16,8 @@ import (
 	"github.com/connectd/connectd/internal/kafka"
 )
 
-// MirrorSource describes MirrorMaker's source connector. Its tasks are those of KafkaSource; the connector also creates
-// the output topics with the partitions and configurations of the input topics.
+// MirrorSource describes MirrorMaker's source connector. Its tasks are those of KafkaSource; the output topics also get the
+// configurations of the input topics.
 func MirrorSource(pool *kafka.Clusters) connect.SourcePlugin {
 	p := Source(pool)
 	p.PluginInfo = connect.PluginInfo{
@@ -62,68 +63,77 @@ func (t *mirrorTask) Start(ctx context.Context, c connect.SourceTaskContext) err
 		return errs
 	}
 	if c.Config.Bool(aclsKey) {
-		c.Warnings.Add("setting_ignored", aclsKey, "ACLs are not copied: create them on the target cluster.", 1)
+		c.Warnings.Set("setting_ignored", aclsKey, "ACLs are not copied: create them on the target cluster.")
 	}
 	own := c.Config
 	c.Config = as
-	if err := t.sourceTask.Start(ctx, c); err != nil || !own.Bool(syncsKey) || c.DryRun {
+	if err := t.sourceTask.Start(ctx, c); err != nil || c.DryRun {
+		return err
+	}
+	if err := t.completeLayouts(ctx, own); err != nil || !own.Bool(syncsKey) {
 		return err
 	}
 	return t.startSyncs(ctx, own)
 }
 
-func (t *mirrorTask) startSyncs(ctx context.Context, c connect.Config) error {
-	settings, errs := kafka.ParseSettings(t.t.Kafka)
-	if len(errs) > 0 {
-		return errs
+const warnConfigs = "topic_configs_not_copied"
+
+// completeLayouts adds the replication factor and the configurations of the input topics.
+func (t *mirrorTask) completeLayouts(ctx context.Context, c connect.Config) error {
+	inputs := map[string]int32{}
+	for _, in := range t.inputs {
+		inputs[in.Topic] = 0
 	}
-	cluster, topic := t.cluster, syncsTopic(c)
-	t.disconnect()
-	target, release, err := t.pool.Get(ctx, settings)
-	if err != nil {
+	configs, err := copiedConfigs(ctx, c, t.cluster, inputs)
+	if denied := (*kafka.DeniedError)(nil); err != nil && !errors.As(err, &denied) {
 		return connect.Retriable(err)
 	}
-	t.releaseTarget = release
-	if c.String(syncsLocationKey) != atSource {
-		cluster = target
-	}
-	if found, err := cluster.Find(ctx, []string{topic}); err != nil {
-		return connect.Retriable(err)
-	} else if len(found) == 0 {
-		t.t.Warnings.Add(warnNoSyncs, topic, "The topic for offset syncs does not exist and could not be created, so offsets of consumer groups are not translated. Create it and restart the connector, or set emit.offset-syncs.enabled=false.", 1)
-		return nil
-	}
-	t.syncs = &offsetSyncs{target: target, cluster: cluster, topic: topic, copies: map[string]string{}}
-	for i := range t.inputs {
-		t.syncs.copies[t.inputs[i].Topic] = t.inputs[i].to
-	}
-	t.progress = t.syncs.progress
-	if err := t.syncs.start(ctx, t.fetcher.Positions()); err != nil {
-		t.t.Log.Warn("failed to measure offset syncs, retrying", "error", err)
+	t.t.Warnings.Check(warnConfigs, t.t.Connector, "New copies do not get the configurations of their topics. Allow the connector to describe them, or set "+syncOnKey+"=false", err)
+	for _, in := range t.inputs {
+		l := t.layouts[in.to]
+		l.Replication, l.Configs = int16(min(c.Int(replicationKey), math.MaxInt16)), configs[in.Topic]
+		t.layouts[in.to] = l
 	}
 	return nil
 }
 
-// Commit implements connect.SourceTask.
-func (t *mirrorTask) Commit(ctx context.Context, ps []connect.Position) error {
-	if t.syncs == nil {
-		return nil
+func (t *mirrorTask) startSyncs(ctx context.Context, c connect.Config) (err error) {
+	cluster := t.cluster
+	if c.String(syncsLocationKey) != atSource {
+		settings, errs := kafka.ParseSettings(t.t.Kafka)
+		if len(errs) > 0 {
+			return errs
+		}
+		if cluster, t.releaseTarget, err = t.pool.Get(ctx, settings); err != nil {
+			return connect.Retriable(err)
+		}
 	}
-	return t.syncs.committed(ctx, ps)
+	t.syncs = &offsetSyncs{cluster: cluster, topic: syncsTopic(c), inputs: map[string]string{}, maxLag: c.Int64(maxLagKey), warnings: t.t.Warnings}
+	for _, in := range t.inputs {
+		t.syncs.inputs[in.to] = in.Topic
+	}
+	t.syncs.start()
+	return nil
+}
+
+// TracksCopies implements connect.CopyTracker.
+func (t *mirrorTask) TracksCopies() bool { return t.syncs != nil }
+
+// Copied implements connect.CopyTracker.
+func (t *mirrorTask) Copied(to connect.TopicPartition, first int64, inputs []int64) {
+	t.syncs.copied(to, first, inputs)
 }
 
 // Stop disconnects from both clusters.
 func (t *mirrorTask) Stop(ctx context.Context) error {
-	err := t.sourceTask.Stop(ctx)
-	t.disconnect()
-	return err
-}
-
-func (t *mirrorTask) disconnect() {
+	if t.syncs != nil {
+		t.syncs.stop(ctx)
+	}
 	if t.releaseTarget != nil {
 		t.releaseTarget()
-		t.releaseTarget = nil
 	}
+	t.syncs, t.releaseTarget = nil, nil
+	return t.sourceTask.Stop(ctx)
 }
 
 // mirror is the connector.
@@ -133,7 +143,6 @@ type mirror struct {
 
 	target        *kafka.Cluster
 	releaseTarget func()
-	excluded      []*javaregex.Pattern // topic configurations that are not copied
 	stop          context.CancelFunc
 	syncing       sync.WaitGroup
 }
@@ -144,13 +153,6 @@ func (m *mirror) Start(ctx context.Context, c connect.ConnectorContext) error {
 	as, errs := asSource(c.Config)
 	if len(errs) > 0 {
 		return errs
-	}
-	for _, expr := range c.Config.List(propertiesKey) {
-		re, err := javaregex.Compile(expr)
-		if err != nil {
-			return fmt.Errorf("%s: %w", propertiesKey, err)
-		}
-		m.excluded = append(m.excluded, re)
 	}
 	var err error
 	if m.target, m.releaseTarget, err = openTarget(ctx, m.pool, c); err != nil {
@@ -176,22 +178,23 @@ func (m *mirror) Start(ctx context.Context, c connect.ConnectorContext) error {
 	m.stop = cancel
 	m.syncing.Go(func() {
 		for backoff.Wait(syncing, seconds(m.config, syncEveryKey)) {
-			if err := m.syncConfigs(syncing); err != nil && syncing.Err() == nil {
-				m.c.Log.Warn("failed to copy topic configurations, retrying", "error", err)
+			if err := m.syncConfigs(syncing); syncing.Err() == nil {
+				c.Warnings.Check(warnConfigs, c.Name, "Changes of topic configurations are not copied. Allow the connector to describe and alter them, or set "+syncOnKey+"=false", err)
 			}
 		}
 	})
 	return nil
 }
 
-// createSyncsTopic creates the topic for offset syncs. Without the permission, it has to exist.
+// createSyncsTopic creates the topic for offset syncs. Without the permission, it has to exist; the tasks warn if they
+// cannot write to it.
 func (m *mirror) createSyncsTopic(ctx context.Context) {
 	cluster := m.target
 	if m.config.String(syncsLocationKey) == atSource {
 		cluster = m.cluster
 	}
 	if err := ensureCompacted(ctx, cluster, syncsTopic(m.config), m.config.Int(syncsFactorKey)); err != nil {
-		m.c.Log.Warn("failed to create the topic for offset syncs", "topic", syncsTopic(m.config), "error", err)
+		m.c.Log.Info("failed to create the topic for offset syncs", "topic", syncsTopic(m.config), "error", err)
 	}
 }
 
@@ -244,87 +247,36 @@ func (m *mirror) checkLoop(ctx context.Context) error {
 		return err
 	}
 	m.own = from == to // output topics are not read again
-	if m.own && m.config.String(policyKey) == identityPolicy {
-		return fmt.Errorf("%s is the worker's own cluster, and %s writes to the topics that are read: use DefaultReplicationPolicy", sourceServers, policyKey)
+	if m.own && keepsNames(m.config) {
+		return fmt.Errorf("%s is the worker's own cluster, and the copies have the names of the topics that are read: use DefaultReplicationPolicy with a %s", sourceServers, aliasKey)
 	}
 	return nil
 }
 
-// Tasks creates the output topics and adds partitions to them, before it divides the input partitions.
+// Tasks divides the input partitions.
 func (m *mirror) Tasks(ctx context.Context, most int) ([]map[string]string, error) {
 	if !m.config.Bool(enabledKey) {
 		return nil, nil
 	}
-	found, err := m.partitions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	sizes := map[string]int32{}
-	for _, tp := range found {
-		sizes[tp.Topic] = max(sizes[tp.Topic], tp.Partition+1)
-	}
-	if !m.c.DryRun {
-		if err := m.prepareTopics(ctx, sizes); err != nil {
-			return nil, err
-		}
-	}
 	return m.source.Tasks(ctx, most)
 }
 
-func (m *mirror) prepareTopics(ctx context.Context, sizes map[string]int32) error {
-	outputs := make([]string, 0, len(sizes))
-	missing := map[string]int32{}
-	for topic := range sizes {
-		outputs = append(outputs, outputTopic(m.c.Config, topic))
-	}
-	existing, err := m.target.Find(ctx, outputs)
-	if err != nil {
-		return err
-	}
-	for topic, partitions := range sizes {
-		output := outputTopic(m.c.Config, topic)
-		have, ok := existing[output]
-		if !ok {
-			missing[topic] = partitions
-		} else if have.Partitions < partitions {
-			if err := m.target.GrowTopic(ctx, output, partitions); err != nil {
-				return err
-			}
-		}
-	}
-	configs, err := m.configs(ctx, m.cluster, missing)
-	if err != nil {
-		return err
-	}
-	replication := min(m.config.Int(replicationKey), m.target.Size())
-	for topic, partitions := range missing {
-		spec := kafka.TopicSpec{Name: outputTopic(m.c.Config, topic), Partitions: partitions, Replication: int16(replication), Configs: configs[topic]}
-		if _, err := m.target.EnsureTopic(ctx, spec); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// configs returns the configurations of topics that are copied.
-func (m *mirror) configs(ctx context.Context, cluster *kafka.Cluster, topics map[string]int32) (map[string]map[string]string, error) {
-	if len(topics) == 0 || !m.config.Bool(syncOnKey) {
+// copiedConfigs returns those configurations of topics that are copied.
+func copiedConfigs(ctx context.Context, c connect.Config, cluster *kafka.Cluster, topics map[string]int32) (map[string]map[string]string, error) {
+	if len(topics) == 0 || !c.Bool(syncOnKey) {
 		return nil, nil
 	}
 	all, err := cluster.TopicOverrides(ctx, topics)
-	for _, configs := range all {
-		maps.DeleteFunc(configs, func(name, _ string) bool { return m.excludes(name) })
-	}
-	return all, err
-}
-
-func (m *mirror) excludes(name string) bool {
-	for _, re := range m.excluded {
-		if re.MatchString(name) {
-			return true
+	for _, expr := range c.List(propertiesKey) {
+		re, err := javaregex.Compile(expr)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", propertiesKey, err)
+		}
+		for _, configs := range all {
+			maps.DeleteFunc(configs, func(name, _ string) bool { return re.MatchString(name) })
 		}
 	}
-	return false
+	return all, err
 }
 
 // syncConfigs gives output topics the configurations of their input topics.
@@ -337,11 +289,11 @@ func (m *mirror) syncConfigs(ctx context.Context) error {
 	for _, tp := range found {
 		inputs[tp.Topic], outputs[outputTopic(m.c.Config, tp.Topic)] = 0, 0
 	}
-	want, err := m.configs(ctx, m.cluster, inputs)
+	want, err := copiedConfigs(ctx, m.config, m.cluster, inputs)
 	if err != nil {
 		return err
 	}
-	have, err := m.configs(ctx, m.target, outputs)
+	have, err := copiedConfigs(ctx, m.config, m.target, outputs)
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ const (
 	sourceConsumer  = "source.consumer."
 
 	syncsLocationKey  = "offset-syncs.topic.location"
+	maxLagKey         = "offset.lag.max"
 	syncsFactorKey    = "offset-syncs.topic.replication.factor"
 	internalSeparator = "replication.policy.internal.topic.separator.enabled"
 	atSource          = "source"
@@ -49,7 +50,7 @@ var (
 	targetServersSetting = connect.ListKey(targetServers, "", "Brokers of the target cluster. It must be the worker's own, which records are written to.").Nullable()
 	policySetting        = connect.ClassKey(policyKey, defaultPolicy, "Names of copied topics: DefaultReplicationPolicy puts source.cluster.alias before the name, IdentityReplicationPolicy keeps the name.").
 				Validate(connect.OneOf(defaultPolicy, identityPolicy))
-	separatorSetting         = connect.StringKey(separatorKey, ".", "Text between source.cluster.alias and the name of a topic.").Validate(connect.NonEmpty)
+	separatorSetting         = connect.StringKey(separatorKey, ".", "Text between source.cluster.alias and the name of a topic. If both are empty, topics keep their names.")
 	internalSeparatorSetting = connect.BoolKey(internalSeparator, true, "Whether the names of MirrorMaker's own topics have this separator as well, instead of a dot.")
 	topicFilterSetting       = connect.ClassKey("topic.filter.class", mirrorPackage+"DefaultTopicFilter", "Selection of topics.").
 					Validate(connect.OneOf(mirrorPackage + "DefaultTopicFilter"))
@@ -75,6 +76,7 @@ var mirrorConfig = connect.Define(
 		Validate(connect.OneOf(mirrorPackage+"DefaultConfigPropertyFilter")),
 	connect.BoolKey(heartbeatsKey, true, "Whether to copy the topics of MirrorHeartbeatConnector as well, if topics have the alias in their names."),
 	connect.BoolKey(syncsKey, true, "Whether to write offset syncs, which MirrorCheckpointConnector translates the offsets of consumer groups with."),
+	connect.LongKey(maxLagKey, 100, "Number of records between two offset syncs.").Validate(connect.AtLeast(0)),
 	syncsLocationSetting,
 	connect.ShortKey(syncsFactorKey, 3, "Replication factor of the topic for offset syncs, at most the number of brokers.").Validate(connect.AtLeast(-1)),
 	connect.BoolKey(aclsKey, false, "ACLs are not copied; true leads to a warning."),
@@ -84,7 +86,7 @@ var mirrorConfig = connect.Define(
 // mirrorPrefixes returns prefixes of settings that are accepted without a warning: those of clients, those that only
 // MirrorMaker needs, and those of its other connectors, since MirrorMaker passes all settings to each of them.
 func mirrorPrefixes(own *connect.ConfigDef) []string {
-	all := []string{sourcePrefix, targetPrefix, consumerPrefix, sourceConsumer, "admin.", "offset-syncs.", "offset.lag.max", "refresh.groups.", "sync.topic.acls.interval.seconds",
+	all := []string{sourcePrefix, targetPrefix, consumerPrefix, sourceConsumer, "admin.", "offset-syncs.", "refresh.groups.", "sync.topic.acls.interval.seconds",
 		"producer.", "source.producer.", "source.admin.", "target.producer.", "target.consumer.", "target.admin.", "forwarding.admin.class", "metric.", "config.providers"}
 	for _, def := range []*connect.ConfigDef{mirrorConfig, heartbeatConfig, checkpointConfig} {
 		for _, name := range def.Names() {
@@ -145,6 +147,9 @@ func copyOf(c connect.Config, topic string) string {
 	return c.String(aliasKey) + c.String(separatorKey) + topic
 }
 
+// keepsNames reports whether copies have the names of their topics.
+func keepsNames(c connect.Config) bool { return copyOf(c, "") == "" }
+
 // internalTopic joins the parts of the name of one of MirrorMaker's own topics.
 func internalTopic(c connect.Config, parts ...string) string {
 	separator := "."
@@ -177,7 +182,7 @@ func selectedTopics(c connect.Config) string {
 // been copied from the target cluster: its alias is in their names.
 func topicPattern(c connect.Config) string {
 	pattern := selectedTopics(c)
-	if c.String(policyKey) == identityPolicy {
+	if c.String(policyKey) == identityPolicy || c.String(separatorKey) == "" { // no alias can be found in a name
 		return `(?!(?:.*\.)?heartbeats$)` + pattern
 	}
 	separator := quote(c.String(separatorKey))

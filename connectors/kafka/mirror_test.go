@@ -43,6 +43,7 @@ func TestMirroredTopics(t *testing.T) {
 		{"names", mirrorProps(topicsKey, "orders, carts"), "orders carts heartbeats a.heartbeats east.heartbeats"},
 		{"no heartbeats", mirrorProps(topicsKey, "orders.*", excludeKey, ".*-2", heartbeatsKey, "false"), "orders"},
 		{"separator", mirrorProps(targetAliasKey, "east", separatorKey, "_", heartbeatsKey, "false", topicsKey, ".*orders"), "orders east.orders west.orders a.east.orders west_orders"},
+		{"no names", mirrorProps(aliasKey, "", targetAliasKey, "", separatorKey, "", topicsKey, "orders|east.*"), "orders east.orders east east_orders"},
 		{"identity", mirrorProps(targetAliasKey, "east", policyKey, identityPolicy, topicsKey, ".*orders|heartbeats"), "orders east.orders west.orders a.east.orders west_orders east_orders"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -65,6 +66,7 @@ func TestNamesOfCopies(t *testing.T) {
 		topic, want string
 	}{
 		{mirrorProps(), "orders", "west.orders"},
+		{mirrorProps(aliasKey, "", separatorKey, ""), "orders", "orders"},
 		{mirrorProps(separatorKey, "_"), "orders", "west_orders"},
 		{mirrorProps(policyKey, identityPolicy), "orders", "orders"},
 		{mirrorProps(policyKey, identityPolicy), "user-heartbeats", "user-heartbeats"},
@@ -79,7 +81,7 @@ func TestNamesOfCopies(t *testing.T) {
 
 func TestInvalidMirrorConfig(t *testing.T) {
 	for _, c := range []struct{ key, value, want string }{
-		{topicsKey, "a(", topicsKey}, {policyKey, "com.example.Policy", policyKey}, {aliasKey, "", aliasKey}, {"source.cluster.sasl.mechanism", "MAGIC", "source.cluster.sasl.mechanism"},
+		{topicsKey, "a(", topicsKey}, {policyKey, "com.example.Policy", policyKey}, {"source.cluster.sasl.mechanism", "MAGIC", "source.cluster.sasl.mechanism"},
 		{"source.consumer.isolation.level", "read_all", isolationKey}, {"topic.filter.class", "com.example.Filter", "topic.filter.class"},
 	} {
 		info := MirrorSource(nil).PluginInfo
@@ -134,15 +136,12 @@ func TestMirrorContinuesAtOffsetsOfMirrorMaker(t *testing.T) {
 	tasks[0] = merged
 
 	output := "west." + topic
-	created, err := m.cluster.Topic(m.ctx, output)
+	_, err = m.cluster.EnsureTopic(m.ctx, kafka.TopicSpec{Name: output, Partitions: 3, Replication: 1, Configs: map[string]string{"retention.ms": "12345678"}})
 	testkit.Must(t, err)
 	overrides := func() map[string]string {
 		all, err := m.cluster.TopicOverrides(m.ctx, map[string]int32{output: 0})
 		testkit.Must(t, err)
 		return all[output]
-	}
-	if want := map[string]string{"retention.ms": "12345678"}; created.Partitions != 3 || !maps.Equal(overrides(), want) {
-		t.Errorf("the output topic has %d partitions and the configuration %v", created.Partitions, overrides())
 	}
 	testkit.Must(t, m.from.cluster.ChangeTopic(m.ctx, topic, map[string]string{"retention.ms": ""}, map[string]string{"cleanup.policy": "compact"}))
 	testkit.Succeeds(t, "the output topic has the changed configuration", func() error { // brokers learn of it with a delay
@@ -181,17 +180,10 @@ func TestMirrorContinuesAtOffsetsOfMirrorMaker(t *testing.T) {
 		t.Errorf("warnings %+v", list)
 	}
 
-	testkit.Must(t, m.from.cluster.GrowTopic(m.ctx, topic, 4))
-	testkit.Succeeds(t, "the output topic has four partitions", func() error { // brokers learn of new partitions with a delay
-		if _, err := c.Tasks(m.ctx, 1); err != nil {
-			return err
-		}
-		grown, err := m.cluster.Topic(m.ctx, output)
-		if err == nil && grown.Partitions != 4 {
-			err = fmt.Errorf("it has %d", grown.Partitions)
-		}
-		return err
-	})
+	want := map[string]connect.TopicLayout{output: {Partitions: 3, Replication: 2, Configs: map[string]string{"cleanup.policy": "compact"}}}
+	if diff := cmp.Diff(want, task.(connect.TopicCopier).Layouts()); diff != "" {
+		t.Errorf("layouts (-want +got)\n%s", diff)
+	}
 }
 
 func TestMirrorBetweenTheWrongClusters(t *testing.T) {

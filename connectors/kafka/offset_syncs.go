@@ -4,155 +4,157 @@ package kafka
 
 import (
 	"context"
-	"fmt"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
 // offsetSyncs writes the offset syncs of a MirrorSourceConnector task, which MirrorCheckpointConnector translates
-// offsets with.
-//
-// When a transaction has been committed, the last stable offset of an output partition is a lower bound for the
-// copies of all records that follow in the input partition. The measured bound is written after the next commit: if
-// that succeeds, no other task had taken over the partition and copied more records before the measurement.
+// offsets with: one for every offset.lag.max records, and one for the newest record. They are about committed records
+// only, so that they stay true even if another task has taken over. A missing one only costs precision, and commits
+// never wait for them.
 type offsetSyncs struct {
-	target  *kafka.Cluster    // has the copies
-	cluster *kafka.Cluster    // has the topic of the offset syncs
-	topic   string            // of the offset syncs
-	copies  map[string]string // output topics by input topic
+	cluster  *kafka.Cluster    // has the topic of the offset syncs
+	topic    string            // of the offset syncs
+	inputs   map[string]string // input topics by output topic
+	maxLag   int64             // offset.lag.max
+	warnings *connect.Warnings
 
-	// The rest belongs to the goroutine that commits, except wanted.
+	mu      sync.Mutex
+	pending []offsetSync
+	sampled map[kafka.TopicPartition]int64      // input offset of the last one that was added to pending
+	newest  map[kafka.TopicPartition]offsetSync // those that have not been written
 
-	producer *kafka.Producer
-	due      time.Time
-	moved    map[kafka.TopicPartition]int64 // next offsets of inputs whose copies may have a new end
-	last     map[kafka.TopicPartition]offsetSync
-	measured []offsetSync // to be written after the next commit
-
-	// wanted is the time from which another commit is needed, even without records; nil for never.
-	wanted atomic.Pointer[time.Time]
+	producer *kafka.Producer // belongs to the goroutine that writes
+	failed   bool            // the last write has failed
+	wake     chan struct{}
+	cancel   context.CancelFunc
+	writing  sync.WaitGroup
 }
 
 const (
-	syncInterval  = time.Second      // of measurements
-	syncRetry     = 30 * time.Second // after an error
-	syncTimeLimit = 5 * time.Second  // commits wait for offset syncs
+	syncInterval  = 250 * time.Millisecond // between writes
+	syncRetry     = 10 * time.Second       // after an error
+	syncTimeLimit = 5 * time.Second        // of a write
+	// maxPending limits the offset syncs that wait to be written.
+	maxPending = 100_000
+
+	warnSyncsFailed = "offset_syncs_failed"
 )
 
-// start measures where the copies of the first records will be. Errors only make translated offsets less precise.
-func (s *offsetSyncs) start(ctx context.Context, next []kafka.TopicOffset) error {
-	s.moved, s.last = map[kafka.TopicPartition]int64{}, map[kafka.TopicPartition]offsetSync{}
-	for _, o := range next {
-		s.moved[o.TopicPartition] = o.Offset
-	}
-	return s.update(ctx)
+// start begins to write.
+func (s *offsetSyncs) start() {
+	s.sampled, s.newest, s.wake = map[kafka.TopicPartition]int64{}, map[kafka.TopicPartition]offsetSync{}, make(chan struct{}, 1)
+	ctx, cancel := context.WithCancel(context.Background())
+	s.cancel = cancel
+	s.writing.Go(func() {
+		for pause := syncInterval; backoff.Wait(ctx, pause); {
+			select {
+			case <-s.wake:
+				s.write(context.WithoutCancel(ctx))
+				if pause = syncInterval; s.failed {
+					pause = syncRetry
+				}
+			case <-ctx.Done():
+			}
+		}
+	})
 }
 
-// committed is called after each commit, with the positions that it included.
-func (s *offsetSyncs) committed(ctx context.Context, ps []connect.Position) error {
-	for _, p := range ps {
-		topic, _ := p.Partition.Get("topic")
-		number, _ := p.Partition.Get("partition")
-		last, _ := p.Offset.Get("offset")
-		s.moved[kafka.TopicPartition{Topic: topic.Str(), Partition: int32(number.Int())}] = last.Int() + 1
+// stop writes the rest, unless that is likely to fail.
+func (s *offsetSyncs) stop(ctx context.Context) {
+	s.cancel()
+	s.writing.Wait()
+	if !s.failed {
+		s.write(ctx)
 	}
-	if time.Now().Before(s.due) {
-		s.commitAgain()
-		return nil
-	}
-	return s.update(ctx)
 }
 
-func (s *offsetSyncs) update(ctx context.Context) error {
+func (s *offsetSyncs) notify() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// copied takes the arguments of connect.CopyTracker.Copied.
+func (s *offsetSyncs) copied(to kafka.TopicPartition, first int64, inputs []int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := offsetSync{TopicPartition: kafka.TopicPartition{Topic: s.inputs[to.Topic], Partition: to.Partition}, upstream: -1}
+	last, known := s.sampled[now.TopicPartition]
+	for i, upstream := range inputs {
+		if upstream < 0 || upstream == now.upstream { // of several copies of a record, the first counts
+			continue
+		}
+		now.upstream, now.downstream = upstream, first+int64(i)
+		if !known || upstream < last || upstream-last >= s.maxLag && len(s.pending) < maxPending {
+			s.pending, last, known = append(s.pending, now), upstream, true
+		}
+	}
+	if now.upstream >= 0 {
+		s.sampled[now.TopicPartition], s.newest[now.TopicPartition] = last, now
+		s.notify()
+	}
+}
+
+// take returns the offset syncs to write, in the order of their offsets.
+func (s *offsetSyncs) take() []offsetSync {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := s.pending
+	for _, m := range all {
+		if s.newest[m.TopicPartition] == m {
+			delete(s.newest, m.TopicPartition)
+		}
+	}
+	for _, m := range s.newest {
+		all = append(all, m)
+	}
+	s.pending = nil
+	clear(s.newest)
+	return all
+}
+
+// write writes what is pending. After an error only the newest of each partition is tried again: some of the others may
+// have been written, and an offset sync that goes back makes readers drop all earlier ones.
+func (s *offsetSyncs) write(ctx context.Context) {
+	all := s.take()
+	if len(all) == 0 {
+		return
+	}
+	err := connect.Guard(func() error { return s.send(ctx, all) })
+	s.warnings.Check(warnSyncsFailed, s.topic, "Offset syncs cannot be written, so the translated offsets of consumer groups do not advance. "+
+		"Create the topic and allow the connector to write to it, or set "+syncsKey+"=false", err)
+	if s.failed = err != nil; !s.failed {
+		return
+	}
+	s.producer = nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := len(all) - 1; i >= 0; i-- {
+		if _, newer := s.newest[all[i].TopicPartition]; !newer {
+			s.newest[all[i].TopicPartition] = all[i]
+		}
+	}
+	s.notify()
+}
+
+func (s *offsetSyncs) send(ctx context.Context, all []offsetSync) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeLimit)
 	defer cancel()
-	err := s.write(ctx)
-	if err == nil {
-		err = s.measure(ctx)
-	}
-	s.due = time.Now().Add(syncInterval)
-	if err != nil {
-		s.due = time.Now().Add(syncRetry)
-	}
-	s.wanted.Store(nil)
-	if len(s.moved)+len(s.measured) > 0 {
-		s.commitAgain()
-	}
-	return err
-}
-
-// commitAgain asks for a commit when the next update is due.
-func (s *offsetSyncs) commitAgain() {
-	due := s.due
-	s.wanted.Store(&due)
-}
-
-// write writes the offset syncs that were measured before the last commit.
-func (s *offsetSyncs) write(ctx context.Context) (err error) {
-	if len(s.measured) == 0 {
-		return nil
-	}
 	if s.producer == nil {
 		if s.producer, err = s.cluster.NewProducer(ctx, kafka.ProducerOptions{}); err != nil {
-			return fmt.Errorf("write offset syncs: %w", err)
+			return err
 		}
 	}
-	records := make([]kafka.Record, len(s.measured))
-	for i, m := range s.measured {
-		records[i] = m.record(time.Now().UnixMilli())
+	records, now := make([]kafka.Record, len(all)), time.Now().UnixMilli()
+	for i, m := range all {
+		records[i] = m.record(now)
 	}
 	s.producer.Send(kafka.TopicPartition{Topic: s.topic}, records)
-	if err := s.producer.Flush(ctx); err != nil {
-		s.producer = nil
-		return fmt.Errorf("write offset syncs: %w", err)
-	}
-	s.measured = s.measured[:0]
-	return nil
-}
-
-// measure finds the ends of the copies. A partition is measured until its end stays the same, since a broker may
-// complete a transaction with a delay.
-func (s *offsetSyncs) measure(ctx context.Context) error {
-	topics := map[string][]int32{}
-	for tp := range s.moved {
-		topics[tp.Topic] = append(topics[tp.Topic], tp.Partition)
-	}
-	for topic, partitions := range topics {
-		ends, err := s.target.ListOffsets(ctx, s.copies[topic], partitions, kafka.Latest, kafka.ReadCommitted)
-		if err != nil {
-			return fmt.Errorf("measure offset syncs: %w", err)
-		}
-		for _, p := range partitions {
-			tp := kafka.TopicPartition{Topic: topic, Partition: p}
-			now := offsetSync{tp, s.moved[tp], ends[p] - 1}
-			if ends[p] == 0 { // a group at the first record would get offset -1, which MirrorMaker ignores
-				now.upstream--
-			}
-			last, known := s.last[tp]
-			if known && last.downstream == now.downstream && last.upstream <= now.upstream {
-				delete(s.moved, tp)
-				continue
-			}
-			s.last[tp] = now
-			s.measured = append(s.measured, now)
-		}
-	}
-	return nil
-}
-
-// progress returns the position to commit again if a commit is needed and there are no records.
-func (s *offsetSyncs) progress(at []kafka.TopicOffset) (o kafka.TopicOffset, needed bool) {
-	wanted := s.wanted.Load()
-	if wanted == nil || time.Now().Before(*wanted) {
-		return o, false
-	}
-	for _, next := range at {
-		if next.Offset > 0 {
-			return next, true
-		}
-	}
-	return o, false
+	return s.producer.Flush(ctx)
 }

@@ -3,52 +3,55 @@
 package kafka
 
 import (
+	"context"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
-// TestOffsetSyncsFollowCommits checks that a measured end is written only after another commit, and that an idle task
-// stops committing.
-func TestOffsetSyncsFollowCommits(t *testing.T) {
+func (w *testCluster) syncs(topic string) (all []offsetSync) {
+	w.t.Helper()
+	for _, r := range w.read(topic, 0) {
+		s, err := decodeSync(&r)
+		testkit.Must(w.t, err)
+		all = append(all, s)
+	}
+	return all
+}
+
+func TestOffsetSyncsFollowCopies(t *testing.T) {
 	w := newTestCluster(t)
-	copied, topic := w.topic("west.orders", 1), w.topic("syncs", 1)
+	tp, to := kafka.TopicPartition{Topic: "orders", Partition: 1}, kafka.TopicPartition{Topic: "west.orders", Partition: 1}
+	s := &offsetSyncs{cluster: w.cluster, topic: w.topic("syncs", 1), inputs: map[string]string{to.Topic: tp.Topic}, maxLag: 3}
+	s.start()
+	s.copied(kafka.TopicPartition{Topic: "errors"}, 0, []int64{-1})
+	s.copied(to, 100, []int64{5, 6, -1, 8, 8, 9, 20, 21, 21, -1})
+	s.stop(w.ctx)
+	if got, want := w.syncs(s.topic), []offsetSync{{tp, 5, 100}, {tp, 8, 103}, {tp, 20, 106}, {tp, 21, 107}}; !slices.Equal(got, want) {
+		t.Errorf("offset syncs %v, want %v", got, want)
+	}
+}
+
+func TestOffsetSyncsAfterAnError(t *testing.T) {
+	w := newTestCluster(t)
 	tp := kafka.TopicPartition{Topic: "orders"}
-	s := &offsetSyncs{target: w.cluster, cluster: w.cluster, topic: topic, copies: map[string]string{tp.Topic: copied}}
-	commit := func(last int64) {
-		t.Helper()
-		s.due = time.Time{}
-		testkit.Must(t, s.committed(w.ctx, []connect.Position{{Partition: partitionOf("west", tp), Offset: offsetOf(last, kafka.TopicID{})}}))
+	s := &offsetSyncs{cluster: w.cluster, topic: brokertest.Topic(t, "syncs"), inputs: map[string]string{tp.Topic: tp.Topic}, warnings: connect.NewWarnings(quiet())}
+	s.start()
+	s.stop(w.ctx)
+	s.copied(tp, 0, []int64{0, 1, 2})
+	ended, cancel := context.WithCancel(w.ctx)
+	cancel()
+	s.write(ended)
+	if list := s.warnings.List(); len(list) != 1 || list[0].Kind != warnSyncsFailed {
+		t.Errorf("warnings without the topic: %v", list)
 	}
-	written := func() (all []offsetSync) {
-		t.Helper()
-		for _, r := range w.read(topic, 0) {
-			d, err := decodeSync(&r)
-			testkit.Must(t, err)
-			all = append(all, d)
-		}
-		return all
-	}
-	testkit.Must(t, s.start(w.ctx, []kafka.TopicOffset{{TopicPartition: tp, Offset: 5}}))
-	if got := written(); len(got) > 0 {
-		t.Errorf("before the first commit there are %v", got)
-	}
-	w.write(copied, 0, value("5"), value("6"))
-	commit(6)
-	want := []offsetSync{{tp, 4, -1}}
-	if got := written(); !slices.Equal(got, want) {
-		t.Errorf("after the first commit there are %v, want %v", got, want)
-	}
-	rounds := 0
-	for ; s.wanted.Load() != nil && rounds < 5; rounds++ {
-		commit(6)
-	}
-	want = append(want, offsetSync{tp, 7, 1})
-	if got := written(); !slices.Equal(got, want) || rounds != 1 {
-		t.Errorf("after %d more commits there are %v, want %v", rounds, got, want)
+	w.create(s.topic, 1)
+	s.write(w.ctx)
+	if got := w.syncs(s.topic); !slices.Equal(got, []offsetSync{{tp, 2, 2}}) || len(s.warnings.List()) > 0 {
+		t.Errorf("offset syncs %v, warnings %v", got, s.warnings.List())
 	}
 }

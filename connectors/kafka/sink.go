@@ -16,8 +16,7 @@ import (
 )
 
 // transactionTimeout is the time after which the broker aborts the open transaction of a sink that
-// has died. It is well above the default interval between flushes of one minute. If the interval is
-// longer, Put commits the transaction after half of this time.
+// has died. The engine flushes at least once a second.
 const transactionTimeout = 5 * time.Minute
 
 // Sink describes the sink. It takes connections from the worker's pool. converters are the plugins
@@ -31,9 +30,10 @@ func Sink(pool *kafka.Clusters, converters []connect.ConverterPlugin) connect.Si
 			Validate: func(c connect.Config) connect.ConfigErrors { return validateTarget(plugins, c) },
 			Prefixes: []string{targetPrefix, targetKeyConv + ".", targetValConv + ".", targetHeadConv + "."},
 		},
-		Defaults: map[string]string{"key.converter": byteArray, "value.converter": byteArray, "header.converter": plainHeader},
-		New:      func() connect.Connector { return &sink{} },
-		NewTask:  func() connect.SinkTask { return &sinkTask{pool: pool, plugins: plugins, now: time.Now} },
+		Defaults:    map[string]string{"key.converter": byteArray, "value.converter": byteArray, "header.converter": plainHeader},
+		HoldsOutput: true,
+		New:         func() connect.Connector { return &sink{} },
+		NewTask:     func() connect.SinkTask { return &sinkTask{pool: pool, plugins: plugins} },
 	}
 }
 
@@ -63,7 +63,6 @@ func (s *sink) Stop(context.Context) error { return nil }
 type sinkTask struct {
 	pool    *kafka.Clusters
 	plugins *connect.Plugins
-	now     func() time.Time
 
 	t          connect.SinkTaskContext
 	cluster    *kafka.Cluster
@@ -78,7 +77,7 @@ type sinkTask struct {
 	sticky  int32
 	counts  map[string]int32
 	toNames map[string]string
-	opened  time.Time // when the open transaction began, or zero
+	needed  int32 // partitions that the output topics of the current batch need; -1 for any number
 }
 
 // Start connects to the target cluster and fences the previous task with the same transactional id.
@@ -173,6 +172,10 @@ func (s *sinkTask) Open(_ context.Context, assigned []connect.TopicOffset) error
 // Put serializes the batch and sends it in the open transaction.
 func (s *sinkTask) Put(ctx context.Context, b *connect.Batch) error {
 	clear(s.sets) // left over from a failed attempt
+	if s.needed = -1; s.preserve {
+		s.needed = s.t.InputPartitions()
+		s.checkPartitions(b)
+	}
 	for i := range b.Records {
 		if err := s.add(ctx, &b.Records[i]); err != nil {
 			if connect.IsRetriable(err) {
@@ -186,24 +189,20 @@ func (s *sinkTask) Put(ctx context.Context, b *connect.Batch) error {
 	for tp, rs := range s.sets {
 		s.producer.Send(tp, rs)
 	}
-	if s.opened.IsZero() {
-		s.opened = s.now()
-	}
+	// After an error the producer is fenced or in an error state: the task has to restart from the committed offsets.
 	err := s.producer.Flush(ctx)
 	clear(s.sets)
-	if err != nil {
-		// The producer is fenced or in an error state: the task has to restart from the committed offsets.
-		return err
-	}
-	if s.now().Sub(s.opened) > transactionTimeout/2 {
-		return s.commit(ctx)
-	}
-	return nil
+	return err
 }
 
-func (s *sinkTask) commit(ctx context.Context) error {
-	s.opened = time.Time{}
-	return s.producer.Commit(ctx)
+// checkPartitions warns about records whose partitions transforms have removed.
+func (s *sinkTask) checkPartitions(b *connect.Batch) {
+	for i := range b.Records {
+		if r := &b.Records[i]; r.Partition == connect.NoPartition {
+			s.t.Warnings.Set("partition_not_preserved", s.target(r.Topic), "A transform makes new records or gives them new keys, so they are partitioned by key instead of keeping the partitions of their input. If that is intended, remove "+preserveKey+".")
+			return
+		}
+	}
 }
 
 func (s *sinkTask) add(ctx context.Context, r *connect.Record) error {
@@ -211,6 +210,9 @@ func (s *sinkTask) add(ctx context.Context, r *connect.Record) error {
 	n, err := s.partitions(ctx, topic)
 	if err != nil {
 		return err
+	}
+	if s.preserve && r.Partition >= n {
+		return fmt.Errorf("topic %s has no partition %d, only %d partitions", topic, r.Partition, n)
 	}
 	out := kafka.Record{Timestamp: r.Timestamp}
 	if out.Key, err = bytesOf(s.keys, topic, r.KeySchema, r.Key); err != nil {
@@ -248,23 +250,20 @@ func bytesOf(c connect.Converter, topic string, s *connect.Schema, v connect.Val
 func (s *sinkTask) target(from string) string {
 	to, ok := s.toNames[from]
 	if !ok {
+		from = strings.Clone(from) // it may be in memory of the batch
 		to = strings.ReplaceAll(s.template, topicReference, from)
 		s.toNames[from] = to
 	}
 	return to
 }
 
-// partitions returns the number of partitions of a topic, which it creates if necessary.
+// partitions returns the number of partitions of a topic, which it creates or enlarges if necessary.
 func (s *sinkTask) partitions(ctx context.Context, topic string) (int32, error) {
-	if n, ok := s.counts[topic]; ok {
+	if n, ok := s.counts[topic]; ok && n >= s.needed {
 		return n, nil
 	}
-	n, err := s.cluster.Partitions(ctx, topic)
-	if errors.Is(err, kafka.ErrUnknownTopic) {
-		if _, err = s.cluster.EnsureTopic(ctx, kafka.TopicSpec{Name: topic, Partitions: -1, Replication: -1}); err == nil {
-			n, err = s.cluster.Partitions(ctx, topic)
-		}
-	}
+	n, err := s.cluster.EnsurePartitions(ctx, kafka.TopicSpec{Name: topic, Partitions: s.needed, Replication: -1})
+	s.t.Warnings.Check("output_topic_not_ready", topic, "The sink waits, since it cannot create the topic or add the partitions that its records need. Do so yourself, or allow it", err)
 	if err != nil {
 		return 0, connect.Retriable(err)
 	}
@@ -274,7 +273,7 @@ func (s *sinkTask) partitions(ctx context.Context, topic string) (int32, error) 
 
 func (s *sinkTask) partition(r *connect.Record, key []byte, n int32) int32 {
 	switch {
-	case s.preserve && r.Partition >= 0 && r.Partition < n:
+	case s.preserve && r.Partition >= 0:
 		return r.Partition
 	case key != nil:
 		return kafka.PartitionFor(key, n)
@@ -286,7 +285,7 @@ func (s *sinkTask) partition(r *connect.Record, key []byte, n int32) int32 {
 
 // Flush commits the transaction. Only then may the consumer offsets be committed.
 func (s *sinkTask) Flush(ctx context.Context, offsets []connect.TopicOffset) ([]connect.TopicOffset, error) {
-	if err := s.commit(ctx); err != nil {
+	if err := s.producer.Commit(ctx); err != nil {
 		return nil, err
 	}
 	return offsets, nil

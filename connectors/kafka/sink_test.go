@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
@@ -37,6 +36,7 @@ func (w *testCluster) writer(props map[string]string) *writer {
 		}
 	})
 	err := out.task.Start(w.ctx, connect.SinkTaskContext{Connector: brokertest.Name(w.t, "sink"), Config: cfg, Log: quiet(), Kafka: w.props(),
+		InputPartitions: func() int32 { return 3 },
 		Report: func(_ context.Context, _ int, err error) error {
 			out.reported = append(out.reported, err)
 			return nil
@@ -159,7 +159,6 @@ func TestSinkPartitions(t *testing.T) {
 	}{
 		{"by key", "false", connect.Record{Partition: 4, Key: connect.Bytes(key)}, home},
 		{"preserved", "true", connect.Record{Partition: (home + 1) % 5, Key: connect.Bytes(key)}, (home + 1) % 5},
-		{"preserved, but there is no such partition", "true", connect.Record{Partition: 9, Key: connect.Bytes(key)}, home},
 		{"no key", "false", connect.Record{Partition: 4}, -1},
 	}
 	for _, c := range cases {
@@ -181,6 +180,14 @@ func TestSinkPartitions(t *testing.T) {
 				t.Errorf("record is in partitions %v, want %d", found, c.want)
 			}
 		})
+	}
+}
+
+func TestSinkReportsAPartitionThatNoInputHas(t *testing.T) {
+	w := newTestCluster(t)
+	o := w.writer(map[string]string{topicKey: w.topic("out", 1), preserveKey: "true"})
+	if err := o.put(w.ctx, connect.Record{Partition: 9}); err != nil || len(o.reported) != 1 || !strings.Contains(o.reported[0].Error(), "only 3 partitions") {
+		t.Errorf("error %v, reported %v", err, o.reported)
 	}
 }
 
@@ -238,40 +245,6 @@ func TestSinkRefusesToCopyItsCopies(t *testing.T) {
 			t.Errorf("%q on another cluster: %v", regex, err)
 		}
 	}
-}
-
-func TestSinkCommitsLongTransactions(t *testing.T) {
-	w := newTestCluster(t)
-	topic := w.topic("out", 1)
-	o := w.writer(map[string]string{topicKey: topic})
-	now := time.Now()
-	o.task.now = func() time.Time { return now }
-	put := func() {
-		t.Helper()
-		if err := o.put(w.ctx, connect.Record{Value: connect.Bytes([]byte("v"))}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ended := func() int64 {
-		t.Helper()
-		at, err := w.cluster.ListOffsets(w.ctx, topic, []int32{0}, kafka.Latest, kafka.ReadCommitted)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return at[0]
-	}
-	put()
-	now = now.Add(transactionTimeout / 2)
-	put()
-	if n := ended(); n != 0 {
-		t.Errorf("transaction was committed too early, last stable offset is %d", n)
-	}
-	now = now.Add(time.Second)
-	put()
-	if got := w.read(topic, 0); len(got) != 3 {
-		t.Errorf("%d records are committed, want 3", len(got))
-	}
-	o.flush()
 }
 
 func TestSinkIsFencedByNextTask(t *testing.T) {

@@ -128,10 +128,11 @@ func (s *source) watch(ctx context.Context, every time.Duration) {
 		complete = !slices.ContainsFunc(s.topics, func(name string) bool {
 			return !slices.ContainsFunc(found, func(tp kafka.TopicPartition) bool { return tp.Topic == name })
 		})
+		if ctx.Err() != nil {
+			return
+		}
+		s.c.Warnings.Check("topics_not_listed", s.c.Name, "The topics cannot be listed, so new topics and partitions are not read. Check the connection to the cluster and the right to describe the topics", err)
 		if err != nil {
-			if ctx.Err() == nil {
-				s.c.Log.Warn("failed to list topics, retrying", "error", err)
-			}
 			continue
 		}
 		s.mu.Lock()

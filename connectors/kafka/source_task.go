@@ -33,13 +33,11 @@ type sourceTask struct {
 	merger       *merger            // has the fetched runs instead, if several inputs are read in time order
 	startOffsets []connect.Position // initial offsets that have to be committed
 
+	layouts map[string]connect.TopicLayout // by output topic; nil unless partitions are preserved
+
 	names   []string // configured topics and those of the inputs
 	missing kafka.Missing
 	checked time.Time // time of the last checkTopics
-
-	// progress returns a position to commit again, if one is needed although there are no records. It is called
-	// once a second while the task waits for records; nil for never.
-	progress func(at []kafka.TopicOffset) (o kafka.TopicOffset, needed bool)
 
 	lag atomic.Int64 // largest lag of an input, for Metrics
 }
@@ -77,6 +75,9 @@ func (s *sourceTask) Start(ctx context.Context, t connect.SourceTaskContext) err
 		return err
 	}
 	s.prepare(assigned)
+	if err := s.findLayouts(ctx); err != nil {
+		return err
+	}
 	at, err := s.positions(ctx)
 	if err != nil {
 		return err
@@ -110,6 +111,25 @@ func (s *sourceTask) prepare(assigned []kafka.TopicPartition) {
 		}
 	}
 }
+
+// findLayouts looks up the partitions of the input topics, if the output topics need them.
+func (s *sourceTask) findLayouts(ctx context.Context) error {
+	if !s.t.Config.Bool(preserveKey) {
+		return nil
+	}
+	found, err := s.cluster.Find(ctx, s.names)
+	if err != nil {
+		return connect.Retriable(err)
+	}
+	s.layouts = map[string]connect.TopicLayout{}
+	for _, in := range s.inputs {
+		s.layouts[in.to] = connect.TopicLayout{Partitions: max(s.layouts[in.to].Partitions, found[in.Topic].Partitions, in.Partition+1)}
+	}
+	return nil
+}
+
+// Layouts implements connect.TopicCopier.
+func (s *sourceTask) Layouts() map[string]connect.TopicLayout { return s.layouts }
 
 // TaskPartitions implements connect.TaskPartitioned. The task partition of a record is the
 // number of the partition that it was read from.
@@ -244,7 +264,7 @@ func (s *sourceTask) positions(ctx context.Context) ([]kafka.TopicOffset, error)
 			return nil, err
 		}
 		at = append(at, o)
-		if strings.EqualFold(s.t.Config.String(startKey), "latest") {
+		if kafka.OffsetReset(s.t.Config.String(startKey)).Moves() {
 			// Committing it ensures that a restart does not skip records that arrive in the meantime.
 			s.startOffsets = append(s.startOffsets, s.position(int32(i), o.Offset-1))
 		}
@@ -254,19 +274,15 @@ func (s *sourceTask) positions(ctx context.Context) ([]kafka.TopicOffset, error)
 
 // startOffset returns the first offset to read in a partition without a valid committed offset.
 func (s *sourceTask) startOffset(ctx context.Context, tp kafka.TopicPartition) (kafka.TopicOffset, error) {
-	when := kafka.Earliest
-	switch strings.ToLower(s.t.Config.String(startKey)) {
-	case "latest":
-		when = kafka.Latest
-	case "none":
+	at, err := s.cluster.StartOffset(ctx, tp, kafka.OffsetReset(s.t.Config.String(startKey)), s.isolation)
+	if errors.Is(err, kafka.ErrNoOffset) {
 		return kafka.TopicOffset{}, fmt.Errorf("no valid offset for %s-%d and %s=none: set one with PATCH /connectors/%s/offsets, or use earliest or latest",
 			tp.Topic, tp.Partition, startKey, s.t.Connector)
 	}
-	found, err := s.cluster.ListOffsets(ctx, tp.Topic, []int32{tp.Partition}, when, s.isolation)
 	if err != nil {
 		return kafka.TopicOffset{}, connect.Retriable(err)
 	}
-	return kafka.TopicOffset{TopicPartition: tp, Offset: found[tp.Partition]}, nil
+	return kafka.TopicOffset{TopicPartition: tp, Offset: at}, nil
 }
 
 // Poll returns fetched records.
@@ -290,7 +306,7 @@ func (s *sourceTask) Poll(ctx context.Context, b *connect.Batch) error {
 			}
 		}
 		if len(s.pending) == 0 {
-			if err := s.fetch(ctx, b); err != nil {
+			if err := s.fetch(ctx); err != nil {
 				return err
 			}
 		}
@@ -301,29 +317,15 @@ func (s *sourceTask) Poll(ctx context.Context, b *connect.Batch) error {
 	return nil
 }
 
-// fetch waits for records, or for the time to add progress.
-func (s *sourceTask) fetch(ctx context.Context, b *connect.Batch) error {
-	if s.progress != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, progressInterval)
-		defer cancel()
-	}
+// fetch waits for records.
+func (s *sourceTask) fetch(ctx context.Context) error {
 	runs, err := s.fetcher.Poll(ctx)
 	if err != nil {
 		return connect.Retriable(err)
 	}
 	s.pending = runs
-	if len(runs) > 0 || s.progress == nil {
-		return nil
-	}
-	if o, needed := s.progress(s.fetcher.Positions()); needed {
-		b.Progress, b.Urgent = append(b.Progress, s.position(s.indexes[o.TopicPartition], o.Offset-1)), true
-	}
 	return nil
 }
-
-// progressInterval is the interval at which an idle task calls progress.
-const progressInterval = time.Second
 
 // fill moves fetched records into the batch until it is full. It returns errors only with an empty
 // batch, because the engine discards the batch otherwise.

@@ -17,12 +17,15 @@ type translator struct {
 
 	id       kafka.TopicID
 	next     map[int32]int64 // offset of the next offset sync to read
-	syncs    map[kafka.TopicPartition][]offsetSync
+	syncs    map[kafka.TopicPartition][]offsetPair
 	restarts map[kafka.TopicPartition]int // how often copying has started again
 }
 
+// offsetPair is an offsetSync without its partition.
+type offsetPair struct{ upstream, downstream int64 }
+
 // maxSyncs limits the offset syncs of a partition that are kept.
-const maxSyncs = 256
+const maxSyncs = 1024
 
 // read reads new offset syncs. It reports whether their topic exists.
 func (t *translator) read(ctx context.Context) (found bool, err error) {
@@ -32,7 +35,7 @@ func (t *translator) read(ctx context.Context) (found bool, err error) {
 	}
 	topic, found := topics[t.topic]
 	if !found || t.syncs == nil || topic.ID != t.id {
-		t.id, t.next, t.syncs, t.restarts = topic.ID, nil, map[kafka.TopicPartition][]offsetSync{}, map[kafka.TopicPartition]int{}
+		t.id, t.next, t.syncs, t.restarts = topic.ID, nil, map[kafka.TopicPartition][]offsetPair{}, map[kafka.TopicPartition]int{}
 	}
 	if !found {
 		return false, nil
@@ -63,13 +66,28 @@ func (t *translator) add(s offsetSync) {
 		list = nil
 		t.restarts[s.TopicPartition]++
 	}
-	if len(list) == maxSyncs { // the older half becomes less precise
-		for i := range maxSyncs / 4 {
-			list[i] = list[2*i]
-		}
-		list = append(list[:maxSyncs/4], list[maxSyncs/2:]...)
+	if n := len(list); n > 0 && s.upstream == list[n-1].upstream {
+		list = list[:n-1] // the later one is closer
 	}
-	t.syncs[s.TopicPartition] = append(list, s)
+	if len(list) == maxSyncs {
+		for ratio := int64(256); ratio > 0 && len(list) > maxSyncs*3/4; ratio /= 2 {
+			list = thin(list, ratio)
+		}
+	}
+	t.syncs[s.TopicPartition] = append(list, offsetPair{s.upstream, s.downstream})
+}
+
+// thin removes offset syncs as long as the gap is at most 1/ratio of its distance from the end: what a group repeats is
+// in proportion to its lag. With a ratio of 1, fewer than 130 are left.
+func thin(list []offsetPair, ratio int64) []offsetPair {
+	kept, last := list[:1], list[len(list)-1]
+	for i := 1; i < len(list)-1; i++ {
+		next := list[i+1].upstream
+		if next-kept[len(kept)-1].upstream > (last.upstream-next)/ratio {
+			kept = append(kept, list[i])
+		}
+	}
+	return append(kept, last)
 }
 
 // translate returns an offset of the copy at or before the copies of all records from this offset on. It is false if

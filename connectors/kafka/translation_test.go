@@ -17,7 +17,7 @@ func TestTranslationNeverSkips(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	tp := kafka.TopicPartition{Topic: "orders"}
-	tr := translator{syncs: map[kafka.TopicPartition][]offsetSync{}, restarts: map[kafka.TopicPartition]int{}}
+	tr := translator{syncs: map[kafka.TopicPartition][]offsetPair{}, restarts: map[kafka.TopicPartition]int{}}
 	var copies [][2]int64 // offsets in the input and in its copy
 	next, end := int64(0), int64(0)
 	tr.add(offsetSync{tp, next, end - 1})
@@ -40,6 +40,9 @@ func TestTranslationNeverSkips(t *testing.T) {
 		got, ok := tr.translate(tp, offset)
 		if !ok || first < len(copies) && got > copies[first][1] {
 			t.Fatalf("seed %d: offset %d becomes %d, %t; the next record is at %v", seed, offset, got, ok, copies[first])
+		}
+		if first < len(copies) && copies[first][1]-got > 150+(end-got)/16 {
+			t.Fatalf("seed %d: offset %d becomes %d, far before the next record at %v", seed, offset, got, copies[first])
 		}
 	}
 	if len(tr.syncs[tp]) > maxSyncs {

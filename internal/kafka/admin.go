@@ -94,6 +94,27 @@ func (c *Cluster) GrowTopic(ctx context.Context, topic string, partitions int32)
 	return c.awaitTopic(ctx, topic)
 }
 
+// EnsurePartitions is EnsureTopic, but also adds partitions to a topic that has fewer. It returns how many it has.
+func (c *Cluster) EnsurePartitions(ctx context.Context, s TopicSpec) (int32, error) {
+	if _, err := c.EnsureTopic(ctx, s); err != nil {
+		return 0, err
+	}
+	for attempt := 0; ; attempt++ {
+		n, err := c.refreshToWrite(ctx, s.Name)
+		if err != nil || n >= s.Partitions {
+			return n, err
+		}
+		// Another task may have added them, and brokers learn of that with a delay.
+		err = c.GrowTopic(ctx, s.Name, s.Partitions)
+		if err != nil && (!errors.Is(err, sarama.ErrInvalidPartitions) || attempt > 10) {
+			return n, err
+		}
+		if !pause(ctx, attempt) {
+			return n, fmt.Errorf("wait for the partitions of %s: %w", s.Name, context.Cause(ctx))
+		}
+	}
+}
+
 // TopicConfigs returns the effective configuration of a topic.
 func (c *Cluster) TopicConfigs(ctx context.Context, topic string) (map[string]string, error) {
 	var out map[string]string

@@ -212,7 +212,9 @@ func (p *Producer) handleResponse(f *produceRequest) (progress bool, err error) 
 func (q *partitionQueue) handleResult(n int, code sarama.KError, base int64) (ok bool, err error) {
 	switch {
 	case code == sarama.ErrNoError:
-		q.last = base + int64(n) - 1
+		if q.last = base + int64(n) - 1; q.fresh {
+			q.first = base
+		}
 	case code == sarama.ErrDuplicateSequenceNumber:
 		// The batch was appended before; only the response was lost, and with it the offset.
 	case isRecordError(code):
@@ -232,7 +234,7 @@ func (q *partitionQueue) handleResult(n int, code sarama.KError, base int64) (ok
 	default:
 		return false, fmt.Errorf("produce to %w", &TopicError{q.tp, kerr(code)})
 	}
-	q.refresh = false
+	q.refresh, q.fresh = false, false
 	q.sent += n
 	q.next = nextSequence(q.next, n)
 	if q.sets[0] = q.sets[0][n:]; len(q.sets[0]) == 0 {

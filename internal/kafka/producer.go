@@ -55,6 +55,8 @@ type partitionQueue struct {
 	sent    int        // records sent in this transaction
 	next    int32      // sequence number of the next batch
 	last    int64      // offset of the last acknowledged record; -1 if there is none
+	first   int64      // offset of the first record of the last Flush; -1 if it is unknown
+	fresh   bool       // nothing of that Flush has been acknowledged
 	added   bool       // the partition has been added to the transaction
 	refresh bool       // its leader must be looked up again
 	limit   int        // maximum number of records in a batch after one was too large; 0 for no limit
@@ -188,9 +190,18 @@ func (p *Producer) Send(tp TopicPartition, rs []Record) {
 		p.partitions[tp] = q
 	}
 	if len(q.sets) == 0 {
-		p.waiting = append(p.waiting, q)
+		p.waiting, q.first, q.fresh = append(p.waiting, q), -1, true
 	}
 	q.sets = append(q.sets, rs)
+}
+
+// FirstOffset returns the offset of the first record that the last Flush with records for the partition has written, or
+// -1 if it is unknown.
+func (p *Producer) FirstOffset(tp TopicPartition) int64 {
+	if q := p.partitions[tp]; q != nil {
+		return q.first
+	}
+	return -1
 }
 
 // LastOffset returns the offset of the partition's last acknowledged record, or -1 if there is

@@ -28,8 +28,7 @@ type Settings struct {
 	MaxRequestSize                        int
 	FetchMaxBytes, MaxPartitionFetchBytes int32
 	Isolation                             Isolation
-	// AutoOffsetReset is earliest, latest or none.
-	AutoOffsetReset string
+	AutoOffsetReset                       OffsetReset
 
 	codec codec
 	props map[string]string
@@ -48,7 +47,7 @@ var keys = connect.Define(append(slices.Concat(javakeystore.Keys("ssl."), oauthK
 	connect.StringKey("isolation.level", "read_committed", "Whether records of open and aborted transactions are read.").
 		Validate(connect.OneOf("read_committed", "read_uncommitted")),
 	connect.StringKey("auto.offset.reset", "earliest", "Where to start when there is no committed offset.").
-		Validate(connect.OneOf("earliest", "latest", "none")),
+		Validate(CheckOffsetReset),
 	connect.StringKey("security.protocol", "PLAINTEXT", "Encryption and authentication.").
 		Validate(connect.OneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")),
 	connect.StringKey("sasl.mechanism", "PLAIN", "How to authenticate.").
@@ -64,7 +63,7 @@ func ParseSettings(props map[string]string) (Settings, connect.ConfigErrors) {
 	s := Settings{
 		Brokers: c.List("bootstrap.servers"), ClientID: c.String("client.id"), RequestTimeout: c.Millis("request.timeout.ms"),
 		MetadataMaxAge: c.Millis("metadata.max.age.ms"), MaxRequestSize: c.Int("max.request.size"), FetchMaxBytes: int32(c.Int("fetch.max.bytes")),
-		MaxPartitionFetchBytes: int32(c.Int("max.partition.fetch.bytes")), AutoOffsetReset: strings.ToLower(c.String("auto.offset.reset")), props: maps.Clone(props),
+		MaxPartitionFetchBytes: int32(c.Int("max.partition.fetch.bytes")), AutoOffsetReset: OffsetReset(c.String("auto.offset.reset")), props: maps.Clone(props),
 	}
 	if s.ClientID == "" {
 		s.ClientID = "connectd"

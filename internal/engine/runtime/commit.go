@@ -28,6 +28,7 @@ type producer interface {
 	Commit(ctx context.Context) error
 	Abort(ctx context.Context) error
 	Reinit(ctx context.Context) error
+	FirstOffset(tp kafka.TopicPartition) int64
 	LastOffset(tp kafka.TopicPartition) int64
 	LastError() error
 }
@@ -42,9 +43,11 @@ type committer struct {
 	transactional bool               // delivery=exactly-once
 	task          connect.SourceTask // nil until it has been started
 	offsets       *sourceOffsets
+	tracker       connect.CopyTracker // nil unless the task tracks its copies
 
 	parts   int            // parts of the connector's transaction that were sent already
 	changes []kafka.Record // for the changelogs; the memory is reused
+	inputs  []int64        // for the tracker; the memory is reused
 	stored  []kafka.Record // for the offsets topic; the memory is reused
 }
 
@@ -65,6 +68,9 @@ func (c *committer) commit(ctx context.Context, tx *transaction) error {
 	c.offsets.set(tx.positions)
 	c.offsets.set(tx.topicPositions)
 	c.count(tx)
+	if c.tracker != nil {
+		c.reportCopies(tx)
+	}
 	metrics.Observe(&c.t.o.Metrics.Commits, &c.t.o.Metrics.CommitNanos, &c.t.o.Metrics.CommitMaxNanos, int64(c.t.o.Now().Sub(start)))
 	c.t.crash("before-source-commit")
 	if len(tx.positions) == 0 {

@@ -37,6 +37,7 @@ type topicWriter struct {
 	access    topicAccess
 	maxAge    time.Duration // metadata.max.age.ms
 	active    activeTopics
+	copies    *copies // nil unless the connector preserves partitions
 	// refused holds the records that a broker refused, with its error; see refusal.
 	refused map[refusal]error
 	// passKey and passValue say that the converters of input and output are the same, so that
@@ -89,6 +90,11 @@ func (w *topicWriter) write(tx *transaction, in, r *connect.Record) *failure {
 		out.Value = copied(tx, in.RawValue)
 	} else if out.Value, f = encode(&w.value, tx, r.Topic, r.ValueSchema, r.Value, connect.StageValueConverter); f != nil {
 		return f
+	}
+	if w.copies != nil {
+		if err := w.prepareCopy(in, r, &out); err != nil {
+			return produceFailure(err)
+		}
 	}
 	return w.append(tx, r.Topic, r.Partition, out)
 }

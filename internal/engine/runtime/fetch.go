@@ -55,16 +55,19 @@ func (r *sinkRun) loop(ctx context.Context) error {
 	return nil
 }
 
-// errorsVisible is how long an error record of a sink waits at most for the flush that writes it. Kafka Connect writes them
-// at once.
-const errorsVisible = time.Second
+// visibleAfter is how long error records, and the output of a sink that holds it, wait at most for their flush. Kafka
+// Connect writes error records at once.
+const visibleAfter = time.Second
 
 // untilFlush returns the time until the next flush, which is due once per interval even if no records
 // arrive.
 func (r *sinkRun) untilFlush() time.Duration {
 	every := r.t.o.Worker.FlushInterval
-	if len(r.tx.journal) > 0 {
-		every = min(every, errorsVisible)
+	switch held := r.t.p.sink.HoldsOutput && r.tx.written > 0; {
+	case held && r.m.Lag.Load() == 0:
+		every = min(every, commitPace)
+	case held || len(r.tx.journal) > 0:
+		every = min(every, visibleAfter)
 	}
 	return max(0, every-r.t.o.Now().Sub(r.flushed))
 }
@@ -127,7 +130,7 @@ func (r *sinkRun) take(ctx context.Context, run *kafka.Run) error {
 	}
 	rs := run.Records
 	if len(rs) > 0 {
-		r.active.use(run.Topic, r.t.o.Now())
+		r.active.use(run.Topic)
 	}
 	for len(rs) > 0 && rs[0].Offset < r.next[run.TopicPartition] {
 		rs = rs[1:] // the connector has requested a later offset

@@ -231,7 +231,7 @@ func (o *topicOutput) close() error {
 	tx.targets = d.targets[:len(d.targets):len(d.targets)]
 	for target, rs := range tx.records {
 		if len(rs) > 0 {
-			o.w.active.use(tx.targets[target].Topic, o.t.o.Now())
+			o.w.active.use(tx.targets[target].Topic)
 			o.t.checkAge(o.w, tx.targets[target].Topic, rs)
 		}
 	}

@@ -160,8 +160,19 @@ func (r *sinkRun) startTask(ctx context.Context, task connect.SinkTask) error {
 	o := &r.t.o
 	return task.Start(ctx, connect.SinkTaskContext{
 		Connector: o.Connector, Task: o.Task, Config: r.t.p.plugin, Log: o.Log, Warnings: o.warnings, Kafka: o.Worker.Common, Report: r.out.report,
-		Seek: func(offsets []connect.TopicOffset) { r.rewound = append(r.rewound, offsets...) },
+		Seek:            func(offsets []connect.TopicOffset) { r.rewound = append(r.rewound, offsets...) },
+		InputPartitions: r.inputPartitions,
 	})
+}
+
+// inputPartitions implements connect.SinkTaskContext.InputPartitions. The records of a batch have one partition, which the
+// leader of the group may have found before this task.
+func (r *sinkRun) inputPartitions() int32 {
+	if len(r.batch.Records) == 0 {
+		return 0
+	}
+	first := &r.batch.Records[0]
+	return max(r.subscription.found[first.Topic].Partitions, first.Partition+1)
 }
 
 // runGeneration joins the group and processes records until the next rebalance, the end of ctx, or a
@@ -286,7 +297,7 @@ func (r *sinkRun) assign(ctx context.Context, partitions []kafka.TopicPartition)
 	r.m.Partitions.Store(int64(len(partitions)))
 	r.flushed = r.t.o.Now()
 	for topic := range r.subscription.found {
-		r.active.use(topic, r.t.o.Now())
+		r.active.use(topic)
 	}
 	return nil
 }
@@ -294,15 +305,11 @@ func (r *sinkRun) assign(ctx context.Context, partitions []kafka.TopicPartition)
 // resetOffset returns the offset from which to read a partition without a valid committed one, by
 // auto.offset.reset.
 func (r *sinkRun) resetOffset(ctx context.Context, tp kafka.TopicPartition) (int64, error) {
-	when := kafka.Earliest
-	switch r.settings.AutoOffsetReset {
-	case "latest":
-		when = kafka.Latest
-	case "none":
+	at, err := r.cluster.StartOffset(ctx, tp, r.settings.AutoOffsetReset, r.settings.Isolation)
+	if errors.Is(err, kafka.ErrNoOffset) {
 		return 0, fmt.Errorf("%s-%d has no valid offset in group %s, and consumer.override.auto.offset.reset is none", tp.Topic, tp.Partition, r.t.sinkGroup())
 	}
-	found, err := r.cluster.ListOffsets(ctx, tp.Topic, []int32{tp.Partition}, when, r.settings.Isolation)
-	return found[tp.Partition], err
+	return at, err
 }
 
 // revoke gives the partitions up after the loop has returned err. What was put is committed, unless

@@ -95,6 +95,9 @@ func (t *Task) runSourceOnce(ctx, hard context.Context, client *client, refused 
 	}
 	defer r.close(hard)
 	if err = r.start(ctx, hard, len(loaded) > 0); err == nil {
+		err = r.startCopies(ctx)
+	}
+	if err == nil {
 		err = r.openState(ctx)
 	}
 	if err == nil {

@@ -75,27 +75,18 @@ func (t *topicAccess) limits(ctx context.Context, name string) topicLimits {
 	return l
 }
 
-// activeInterval is how often the same topic is reported. Reports are repeated because the
-// list of active topics of a connector can be reset at any time.
-const activeInterval = time.Second
-
 // activeTopics reports the topics that records are read from or written to, as Kafka Connect
 // does since KIP-558.
 type activeTopics struct {
 	report   func(topic string) // TaskOptions.OnTopic; nil for none
 	internal map[string]string  // topics that are not those of users
 	except   string             // the dead letter queue, which does not count
-	reported map[string]time.Time
 }
 
-// use is called once per topic and transaction, or batch of a sink.
-func (a *activeTopics) use(topic string, now time.Time) {
-	if a.report == nil || topic == a.except || a.internal[topic] != "" || now.Sub(a.reported[topic]) < activeInterval {
-		return
+// use is called once per topic and transaction, or batch of a sink. Every use is reported, because the list of active
+// topics of a connector can be reset at any time.
+func (a *activeTopics) use(topic string) {
+	if a.report != nil && topic != a.except && a.internal[topic] == "" {
+		a.report(topic)
 	}
-	if a.reported == nil {
-		a.reported = map[string]time.Time{}
-	}
-	a.reported[topic] = now
-	a.report(topic)
 }

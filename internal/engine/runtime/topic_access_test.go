@@ -5,19 +5,15 @@ package runtime
 import (
 	"slices"
 	"testing"
-	"time"
 )
 
 func TestActiveTopicsAreReportedRepeatedly(t *testing.T) {
 	var reported []string
 	a := activeTopics{report: func(topic string) { reported = append(reported, topic) }, except: "errors"}
-	now := time.Unix(1000, 0)
 	for _, topic := range []string{"a", "a", "b", "errors"} {
-		a.use(topic, now)
+		a.use(topic)
 	}
-	a.use("b", now.Add(activeInterval-1))
-	a.use("a", now.Add(activeInterval))
-	if !slices.Equal(reported, []string{"a", "b", "a"}) {
+	if !slices.Equal(reported, []string{"a", "a", "b"}) {
 		t.Errorf("reported %q", reported)
 	}
 }

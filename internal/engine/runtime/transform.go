@@ -41,6 +41,7 @@ type step struct {
 	predicate               connect.Predicate
 	predicateClass          string
 	negate                  bool
+	routes                  bool // may change the topic
 
 	ctx       connect.Context
 	emit      connect.Emit // passes what Apply emits to the next step

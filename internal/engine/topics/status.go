@@ -134,6 +134,14 @@ func (s *Status) Topics(connector string) []string {
 	return slices.Sorted(maps.Keys(s.topics[connector]))
 }
 
+// HasTopic reports whether a topic is among those that a connector uses.
+func (s *Status) HasTopic(connector, topic string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	_, has := s.topics[connector][topic]
+	return has
+}
+
 // PutConnector writes a connector's status.
 func (s *Status) PutConnector(ctx context.Context, name string, st InstanceStatus) error {
 	return s.put(ctx, statusConnector+name, &st)

@@ -176,20 +176,19 @@ func (w *Worker) initialOffsets(ctx context.Context, s topics.ConnectorState, pa
 	if !set {
 		rule = w.o.Settings.Consumer[key]
 	}
-	when := kafka.Earliest
-	if strings.EqualFold(rule, "latest") {
-		when = kafka.Latest
+	if strings.EqualFold(rule, "none") {
+		rule = "earliest" // the sink could not start without an offset
 	}
 	var out []kafka.TopicOffset
 	for _, tp := range partitions {
-		at, err := w.o.Cluster.ListOffsets(ctx, tp.Topic, []int32{tp.Partition}, when, kafka.ReadCommitted)
+		at, err := w.o.Cluster.StartOffset(ctx, tp, kafka.OffsetReset(rule), kafka.ReadCommitted)
 		if errors.Is(err, kafka.ErrUnknownTopic) {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, kafka.TopicOffset{TopicPartition: tp, Offset: at[tp.Partition]})
+		out = append(out, kafka.TopicOffset{TopicPartition: tp, Offset: at})
 	}
 	return out, nil
 }

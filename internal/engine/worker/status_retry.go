@@ -84,6 +84,13 @@ func (c *connector) deferTopicUse(use topics.TopicUse) {
 	c.poke()
 }
 
+// isDeferred reports whether the use of a topic waits to be written.
+func (c *connector) isDeferred(topic string) bool {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	return slices.ContainsFunc(c.uses, func(u topics.TopicUse) bool { return u.Topic == topic })
+}
+
 // takeUses returns and removes the topic uses that could not be written.
 func (w *Worker) takeUses(c *connector) []topics.TopicUse {
 	w.mu.Lock()

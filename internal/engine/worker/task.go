@@ -140,7 +140,7 @@ func stateName(connector string) string {
 
 // useTopic records that the connector uses a topic, unless it is recorded already.
 func (c *connector) useTopic(topic string, id int) {
-	if !c.w.o.Tracking || slices.Contains(c.w.status.Topics(c.name), topic) {
+	if !c.w.o.Tracking || c.w.status.HasTopic(c.name, topic) || c.isDeferred(topic) {
 		return
 	}
 	use := topics.TopicUse{Topic: topic, Connector: c.name, Task: id, Discovered: c.w.o.Now().UnixMilli()}

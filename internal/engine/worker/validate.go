@@ -66,10 +66,11 @@ func (i *ConfigInfos) Errors() []string {
 // validation validates one configuration.
 type validation struct {
 	*Validator
-	props  map[string]string // with placeholders resolved
-	infos  ConfigInfos
-	index  map[string]int // of the entries of infos, by key
-	scopes []scope
+	props   map[string]string // with placeholders resolved
+	infos   ConfigInfos
+	index   map[string]int // of the entries of infos, by key
+	scopes  []scope
+	renamed map[string]string // of the connector
 	// pending are settings with placeholders that only the worker can resolve. They are not
 	// validated.
 	pending map[string]bool
@@ -88,6 +89,7 @@ func (o *Validator) check(props map[string]string, pending map[string]bool) (*Co
 	if info == nil {
 		return nil, badRequest("%s", unknownConnector(o.Plugins, class))
 	}
+	v.renamed = info.Renamed
 	v.declare(props, v.frameworkKeys(kind, info), "", true)
 	v.checkFramework(kind)
 	v.chain()

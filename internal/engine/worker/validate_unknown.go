@@ -81,6 +81,9 @@ func (v *validation) withMisspelt(errs connect.ConfigErrors, prefix string, loca
 func (v *validation) misspelt(missing, prefix string, local map[string]string) (hint string) {
 	var strange []string
 	for _, name := range slices.Sorted(maps.Keys(local)) {
+		if v.renamed[prefix+name] == prefix+missing {
+			return "found " + prefix + name + ", its name in earlier versions: rename it to " + prefix + missing
+		}
 		if !v.declared(prefix + name) {
 			strange = append(strange, name)
 		}
@@ -102,6 +105,10 @@ func (v *validation) unknown(key string, names []string) string {
 		}
 	}
 	e := connect.ConfigError{Key: key, Text: fmt.Sprintf("Unknown configuration %q", key)}
+	if now := v.renamed[key]; now != "" {
+		e.Hint = "it is a setting of earlier versions and has no effect: use " + now
+		return e.Error()
+	}
 	if in.prefix == "" {
 		for _, l := range lists {
 			if alias, _, ok := strings.Cut(strings.TrimPrefix(key, l.prefix), "."); ok && strings.HasPrefix(key, l.prefix) {

@@ -22,6 +22,14 @@ func PluginInfo() connect.PluginInfo {
 		Version: Version,
 		Doc:     "Reads the changes of PostgreSQL tables, and their content at the start, by logical replication.",
 		Config:  Declaration,
+		Renamed: map[string]string{ // of Debezium 1
+			"database.server.name": "topic.prefix", "heartbeat.topics.prefix": "topic.heartbeat.prefix", "transaction.topic": "topic.transaction",
+			"schema.whitelist": "schema.include.list", "schema.blacklist": "schema.exclude.list",
+			"table.whitelist": "table.include.list", "table.blacklist": "table.exclude.list",
+			"column.whitelist": "column.include.list", "column.blacklist": "column.exclude.list",
+			"sanitize.field.names": "field.name.adjustment.mode", "truncate.handling.mode": "skipped.operations",
+			"toasted.value.placeholder": "unavailable.value.placeholder",
+		},
 		Prefixes: []string{
 			"column.mask.with.", "column.mask.hash.", "column.truncate.to.", "snapshot.select.statement.overrides.",
 			postProcessors + ".", "reselector.",

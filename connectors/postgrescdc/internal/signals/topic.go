@@ -108,15 +108,14 @@ func (c *topicChannel) startPosition(ctx context.Context, cluster *kafka.Cluster
 	if len(found) > 0 {
 		return offset.TopicPosition{Topic: tp.Topic, Next: found[0].Offset}, nil
 	}
-	when := kafka.Earliest
-	if settings.AutoOffsetReset == "latest" {
-		when = kafka.Latest
+	at, err := cluster.StartOffset(ctx, tp, settings.AutoOffsetReset, settings.Isolation)
+	if errors.Is(err, kafka.ErrNoOffset) { // signals must not be lost
+		at, err = cluster.StartOffset(ctx, tp, "earliest", settings.Isolation)
 	}
-	at, err := cluster.ListOffsets(ctx, tp.Topic, []int32{0}, when, settings.Isolation)
 	if err != nil {
 		return offset.TopicPosition{}, err
 	}
-	return offset.TopicPosition{Topic: tp.Topic, Next: at[0]}, nil
+	return offset.TopicPosition{Topic: tp.Topic, Next: at}, nil
 }
 
 // deliver passes on the signals of a run of records.
