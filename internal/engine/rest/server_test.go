@@ -267,7 +267,7 @@ func TestInvalidBodies(t *testing.T) {
 		status             int
 	}{
 		{"POST", "/connectors", "{", 500}, {"POST", "/connectors", "", 500}, {"POST", "/connectors", "null", 500}, {"POST", "/connectors", "[]", 500},
-		{"POST", "/connectors", `{"name":1,"config":{}}`, 500}, {"POST", "/connectors", `{"name":"a","config":{"a":[]}}`, 500},
+		{"POST", "/connectors", `{"name":[],"config":{}}`, 500}, {"POST", "/connectors", `{"name":"a","config":{"a":[]}}`, 500},
 		{"POST", "/connectors", `{"name":"a","config":{},"more":1}`, 500}, {"POST", "/connectors", `{"name":"a","config":{"a":null}}`, 400},
 		{"PUT", "/connectors/a/config", `"x"`, 500}, {"PUT", "/connectors/a/config", `{"a":{}}`, 500}, {"PUT", "/connectors/a/config", `{} {}`, 500},
 		{"POST", "/connectors", `{"name":"a","config":{}} more`, 500},
