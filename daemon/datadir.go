@@ -42,16 +42,16 @@ type dataDir struct {
 	lock *os.File
 }
 
-// openDataDir creates the directory if it does not exist, locks it and checks its format.
+// openDataDir creates the directory if it does not exist, locks it, checks its format and makes it private.
 func openDataDir(path string) (*dataDir, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return nil, environmentError("data.dir %s: %w", path, err)
 	}
-	if err := os.MkdirAll(abs, 0o750); err != nil {
+	if err := os.MkdirAll(abs, 0o700); err != nil {
 		return nil, environmentError("data.dir %s cannot be created: %w", abs, err)
 	}
-	lock, err := os.OpenFile(filepath.Join(abs, lockFile), os.O_CREATE|os.O_RDWR, 0o640)
+	lock, err := os.OpenFile(filepath.Join(abs, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, environmentError("data.dir %s is not writable: %w", abs, err)
 	}
@@ -61,6 +61,10 @@ func openDataDir(path string) (*dataDir, error) {
 		return nil, err
 	}
 	if err := d.checkFormat(); err != nil {
+		lock.Close()
+		return nil, err
+	}
+	if err := d.makePrivate(); err != nil {
 		lock.Close()
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (d *daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 		Config:   topics.ConfigOptions{Options: d.topicOptions("config.storage.", 1), TransactionalID: "connect-cluster-" + s.String("group.id")},
 		Offsets:  d.topicOptions("offset.storage.", int32(s.Int("offset.storage.partitions"))),
 		Status:   d.topicOptions("status.storage.", int32(s.Int("status.storage.partitions"))),
-		StateDir: filepath.Join(d.dir.path, "state"), OffsetsFile: s.String("offset.storage.file.filename"), Providers: providers,
+		StateDir: filepath.Join(d.dir.path, stateDir), OffsetsFile: s.String("offset.storage.file.filename"), Providers: providers,
 		Tracking: s.Bool("topic.tracking.enable"), TrackingReset: s.Bool("topic.tracking.allow.reset"),
 		ShowSecrets:  !s.Bool(config.MaskSecrets),
 		GracefulStop: s.Millis("task.shutdown.graceful.timeout.ms"),

@@ -92,7 +92,7 @@ func (l diskLog) Fatalf(format string, args ...any) {
 // openDisk opens or creates the table's database. It returns errLocal if the database is corrupt, and
 // another error if it is in use.
 func (t *Table) openDisk(dir string) (*diskStore, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	if err := stores.failure(dir); err != nil {

@@ -85,10 +85,10 @@ func (r *diskRestore) add(key, value []byte) error {
 }
 
 func (r *diskRestore) create() (err error) {
-	if err := os.MkdirAll(r.dir, 0o755); err != nil {
+	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return err
 	}
-	r.runs, err = os.Create(filepath.Join(r.dir, "runs"))
+	r.runs, err = createPrivate(filepath.Join(r.dir, "runs"))
 	return err
 }
 
@@ -150,7 +150,7 @@ func (r *diskRestore) finish(ctx context.Context, p position) error {
 
 // writeTables writes the position and the merged runs to files, and returns their paths.
 func (r *diskRestore) writeTables(ctx context.Context, merger *runMerger, p position) (paths []string, err error) {
-	if err := os.MkdirAll(r.dir, 0o755); err != nil {
+	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return nil, err
 	}
 	pos, err := json.Marshal(diskPosition{r.store.label, p.file()})
@@ -188,7 +188,7 @@ func (r *diskRestore) writeTables(ctx context.Context, merger *runMerger, p posi
 }
 
 func (r *diskRestore) newTable(path string) (*sstable.Writer, error) {
-	f, err := vfs.Default.Create(path, vfs.WriteCategoryUnspecified)
+	f, err := privateFS{vfs.Default}.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}

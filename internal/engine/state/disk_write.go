@@ -170,7 +170,7 @@ func (s *diskStore) close() error {
 		return errors.Join(err, s.releaseAfterWrite())
 	}
 	if s.damaged.Load() {
-		err = errors.Join(err, os.WriteFile(filepath.Join(s.dir, damagedMark), nil, 0o644))
+		err = errors.Join(err, os.WriteFile(filepath.Join(s.dir, damagedMark), nil, 0o600))
 	} else if err == nil && s.pos.commits > 0 {
 		s.pos.at = s.now() // the store is up to date as of now
 		err = s.writeBatch(s.fresh, s.pos)

@@ -22,7 +22,7 @@ func Open(ctx context.Context, o Options) (*Tables, error) {
 		t.cache = newDiskCache(o.CacheBytes)
 	}
 	if o.Dir != "" {
-		if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+		if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 			return nil, fmt.Errorf("create state directory: %w", err)
 		}
 	}

@@ -124,7 +124,7 @@ type Options struct {
 	// Crash is called at the crash points, from any goroutine; nil disables them.
 	Crash func(point string)
 
-	fs vfs.FS // of the databases; nil means vfs.Default
+	fs vfs.FS // of the databases; nil means that of the operating system
 }
 
 // withDefaults returns the options with their defaults.
@@ -160,7 +160,7 @@ func (o Options) withDefaults() Options {
 		o.Rand = rand.Reader
 	}
 	if o.fs == nil {
-		o.fs = vfs.Default
+		o.fs = privateFS{vfs.Default}
 	}
 	return o
 }

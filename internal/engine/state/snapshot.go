@@ -105,7 +105,7 @@ func (t *Table) writeSnapshot(ctx context.Context, s *memoryStore) (commits uint
 }
 
 func (t *Table) writeFile(ctx context.Context, s *memoryStore, path string) (commits uint64, err error) {
-	f, err := os.Create(path)
+	f, err := createPrivate(path)
 	if err != nil {
 		return 0, err
 	}
