@@ -91,8 +91,9 @@ func checkFile(ctx context.Context, w io.Writer, plugins List, path string) (boo
 		fmt.Fprintf(w, "%s: this connector has no further checks\n", path)
 		return true, nil
 	}
+	hide := worker.Redactor(check.Plugins, c.Config, props)
 	for _, e := range errs {
-		fmt.Fprintf(w, "%s: %s\n", path, e)
+		fmt.Fprintf(w, "%s: %s\n", path, hide(e.Error()))
 	}
 	return len(errs) == 0, nil
 }

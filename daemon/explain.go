@@ -12,6 +12,7 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 func newExplain(plugins List) *cobra.Command {
@@ -24,9 +25,13 @@ func newExplain(plugins List) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			hide := worker.Redactor(o.Plugins, o.Config, o.Config)
 			steps, err := runtime.Explain(o)
 			if err != nil {
-				return configError("%s: %v", args[0], err)
+				return configError("%s: %s", args[0], hide(err.Error()))
+			}
+			for i := range steps {
+				steps[i].Text = hide(steps[i].Text)
 			}
 			explain(cmd.OutOrStdout(), o, steps)
 			return nil
@@ -52,7 +57,7 @@ func offlineTask(plugins List, path string) (runtime.TaskOptions, error) {
 
 // explain writes a sentence for each step, the topics that it needs, and the whole as a Mermaid graph.
 func explain(w io.Writer, o runtime.TaskOptions, steps []runtime.StepPlan) {
-	from, to := runtime.Endpoints(o.Plugins, o.Config)
+	from, to := runtime.Endpoints(o.Plugins, worker.Mask(o.Plugins, o.Config))
 	fmt.Fprintf(w, "%s reads %s.\n\n", o.Connector, from)
 	for i, s := range steps {
 		fmt.Fprintf(w, "%2d. %s: %s.\n", i+1, s.Alias, s.Text)

@@ -177,7 +177,7 @@ func (c *applyCommand) plan(ctx context.Context, s *session, files []config.Conn
 			continue
 		}
 		p.Warnings, p.Changes = infos.Warnings, compare(plugins, passwordsOf(infos), old, f.Config)
-		p.hidden = slices.ContainsFunc(slices.Collect(maps.Values(old)), func(v string) bool { return strings.Contains(v, connect.Hidden) })
+		p.hidden = strings.Contains(fmt.Sprint(old), connect.Hidden) // in a key or a value
 		if p.Action == change && len(p.Changes) == 0 {
 			p.Action = unchanged
 		}
@@ -190,7 +190,8 @@ func (c *applyCommand) plan(ctx context.Context, s *session, files []config.Conn
 // not replace it; "" for none.
 func inventedMask(old, wanted map[string]string) string {
 	for _, key := range slices.Sorted(maps.Keys(wanted)) {
-		if strings.Contains(wanted[key], connect.Hidden) && !strings.Contains(old[key], connect.Hidden) {
+		if _, known := old[key]; strings.Contains(wanted[key], connect.Hidden) && !strings.Contains(old[key], connect.Hidden) ||
+			strings.Contains(key, connect.Hidden) && !known {
 			return key
 		}
 	}

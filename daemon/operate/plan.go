@@ -48,14 +48,8 @@ type difference struct {
 // reports masks instead of secrets: a secret that is masked counts as the same. passwords are settings that are secrets in
 // any case.
 func compare(plugins *connect.Plugins, passwords []string, old, wanted map[string]string) []difference {
-	shownOld, shownNew := worker.Mask(plugins, old), worker.Mask(plugins, wanted)
-	for _, key := range passwords {
-		for _, config := range []map[string]string{shownOld, shownNew} {
-			if v := config[key]; v != "" && !connect.Placeholder.MatchString(v) {
-				config[key] = connect.Hidden
-			}
-		}
-	}
+	shownOld, shownNew := worker.Mask(plugins, old, passwords...), worker.Mask(plugins, wanted, passwords...)
+	old, wanted = worker.MaskKeys(old), worker.MaskKeys(wanted)
 	keys := map[string]string{}
 	maps.Copy(keys, old)
 	maps.Copy(keys, wanted)

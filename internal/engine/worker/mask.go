@@ -3,9 +3,10 @@
 package worker
 
 import (
+	"cmp"
 	"maps"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -15,6 +16,7 @@ import (
 // api_key and apiKey all match.
 var secretWords = []string{
 	"password", "passwd", "passphrase", "secret", "token", "credential", "apikey", "accesskey", "privatekey", "keystorekey", "jaas", "userinfo",
+	"authorization", "cookie", "requestheader", "accountkey", "encryptionkey", "signingkey",
 }
 
 // isSecret reports whether the value of a setting is a secret, judging by its name. The aliases of
@@ -26,22 +28,38 @@ func isSecret(key string) bool {
 			break
 		}
 	}
-	word := strings.Map(func(r rune) rune {
+	key, _, _ = strings.Cut(key, saltMark)
+	word := oneWord(key)
+	if strings.HasSuffix(word, "credentialssource") {
+		return false // USER_INFO, URL, …
+	}
+	return strings.HasSuffix(word, "pass") || strings.HasSuffix(word, "pwd") || strings.HasSuffix(word, "salt") ||
+		slices.ContainsFunc(secretWords, func(s string) bool { return strings.Contains(word, s) })
+}
+
+// oneWord returns a name in lower case and without separators.
+func oneWord(name string) string {
+	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune("._- ", r) {
 			return -1
 		}
 		return r
-	}, strings.ToLower(key))
-	if strings.HasSuffix(word, "credentialssource") {
-		return false // USER_INFO, URL, …
-	}
-	return strings.HasSuffix(word, "pass") || strings.HasSuffix(word, "pwd") ||
-		slices.ContainsFunc(secretWords, func(s string) bool { return strings.Contains(word, s) })
+	}, strings.ToLower(name))
 }
 
-// Mask masks the secrets in a configuration as responses do. Settings of unknown plugins are judged by their names.
-func Mask(plugins *connect.Plugins, config map[string]string) map[string]string {
-	return masksOf(plugins, config).config(config)
+// Mask masks the secrets in a configuration as responses do. Settings of unknown plugins are judged by their names, unless
+// they are among passwords.
+func Mask(plugins *connect.Plugins, config map[string]string, passwords ...string) map[string]string {
+	var keys []connect.ConfigKey
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(passwords))) {
+		keys = append(keys, connect.PasswordKey(name, ""))
+	}
+	return append(masks{{"", connect.Define(keys...)}}, masksOf(plugins, config)...).config(config)
+}
+
+// MaskKeys masks only the secrets in the keys of a configuration.
+func MaskKeys(config map[string]string) map[string]string {
+	return withKeys(config, maskedKeys(config))
 }
 
 // masks determine which values of a configuration are secrets.
@@ -102,16 +120,31 @@ func (m masks) secret(key string) bool {
 	}
 }
 
-// value masks the secrets in a value. Placeholders are not secrets.
-func (m masks) value(key, value string) string {
-	if value != "" && m.secret(key) && !connect.Placeholder.MatchString(value) {
-		return connect.Hidden
+// spans returns where a value has secrets. It is the one definition of them: responses mask these ranges, and messages are
+// searched for their texts. Placeholders are not secrets, but text next to them is.
+func (m masks) spans(key, value string) []span {
+	if !m.secret(key) {
+		return secretParts(key, value)
 	}
-	return maskAddress(value)
+	if value == "" || onlyRefers(key, value) {
+		return nil
+	}
+	return []span{{0, len(value)}}
 }
 
-// config masks the secrets in a configuration.
-func (m masks) config(config map[string]string) map[string]string {
+// value masks the secrets in a value.
+func (m masks) value(key, value string) string {
+	var out strings.Builder
+	end := 0
+	for _, at := range m.spans(key, value) {
+		out.WriteString(value[end:at.from] + connect.Hidden)
+		end = at.to
+	}
+	return out.String() + value[end:]
+}
+
+// values masks the secrets in the values of a configuration.
+func (m masks) values(config map[string]string) map[string]string {
 	out := maps.Clone(config)
 	for k, v := range config {
 		out[k] = m.value(k, v)
@@ -119,70 +152,41 @@ func (m masks) config(config map[string]string) map[string]string {
 	return out
 }
 
-// addressPassword matches the password in scheme://user:password@host. It may contain unescaped
-// special characters, so the last @ ends it.
-var addressPassword = regexp.MustCompile(`://[^\s/?#,@:]*:([^\s/?#]*|[^\s,]*)@`)
+// config masks the secrets in the keys and values of a configuration.
+func (m masks) config(config map[string]string) map[string]string {
+	return withKeys(m.values(config), maskedKeys(config))
+}
 
-// addressParameter matches the query parameters of a URL, as in ?user=me&password=…
-var addressParameter = regexp.MustCompile(`[?&;]([^=&;\s]+)=([^&;\s,"']*)`)
-
-// addressSecrets returns the ranges of the secrets in the URLs of a value: passwords, and query
-// parameters whose name marks a secret.
-func addressSecrets(value string) [][2]int {
-	begin := strings.Index(value, "://")
-	if begin < 0 {
-		return nil
+// withKeys returns a copy of a configuration in which some keys are renamed.
+func withKeys(config, names map[string]string) map[string]string {
+	out := maps.Clone(config)
+	for old, name := range names {
+		out[name] = config[old]
+		delete(out, old)
 	}
-	var out [][2]int
-	add := func(from, to int) {
-		found := value[from:to]
-		if found != "" && !connect.Placeholder.MatchString(found) && !slices.ContainsFunc(out, func(o [2]int) bool { return from < o[1] && o[0] < to }) {
-			out = append(out, [2]int{from, to})
-		}
-	}
-	for _, at := range addressPassword.FindAllStringSubmatchIndex(value, -1) {
-		add(at[2], at[3])
-	}
-	for _, at := range addressParameter.FindAllStringSubmatchIndex(value, -1) {
-		if at[0] > begin && isSecret(value[at[2]:at[3]]) {
-			add(at[4], at[5])
-		}
-	}
-	slices.SortFunc(out, func(a, b [2]int) int { return a[0] - b[0] })
 	return out
 }
 
-// maskAddress masks the secrets in URLs.
-func maskAddress(value string) string {
-	at := addressSecrets(value)
-	for i := len(at) - 1; i >= 0; i-- {
-		value = value[:at[i][0]] + connect.Hidden + value[at[i][1]:]
-	}
-	return value
-}
+// saltMark is followed by a secret in the name of a setting, as in column.mask.hash.SHA-256.with.salt.SALT.
+const saltMark = ".with.salt."
 
-// unmask restores stored secrets where a client has sent back the mask of an earlier response,
-// also within URLs whose other parts have changed.
-func unmask(config, stored map[string]string) {
-	for k, v := range config {
-		s, ok := stored[k]
-		switch {
-		case !ok || !strings.Contains(v, connect.Hidden):
-		case v == connect.Hidden:
-			config[k] = s
-		default:
-			config[k] = unmaskAddress(v, s)
+// maskedKeys returns the keys that have a secret, each with its mask. Masks that would be equal are numbered from the second
+// one on, in the order of the values: that of the keys would say something about the secrets.
+func maskedKeys(config map[string]string) map[string]string {
+	var keys []string
+	for key := range config {
+		if _, salt, _ := strings.Cut(key, saltMark); salt != "" && !strings.Contains(salt, connect.Hidden) {
+			keys = append(keys, key)
 		}
 	}
-}
-
-func unmaskAddress(value, stored string) string {
-	secrets := addressSecrets(stored)
-	if strings.Count(value, connect.Hidden) != len(secrets) {
-		return value // ambiguous; validation rejects the mask
+	slices.SortFunc(keys, func(a, b string) int { return cmp.Or(cmp.Compare(config[a], config[b]), cmp.Compare(a, b)) })
+	out, count := map[string]string{}, map[string]int{}
+	for _, key := range keys {
+		before, _, _ := strings.Cut(key, saltMark)
+		out[key] = before + saltMark + connect.Hidden
+		if count[before]++; count[before] > 1 {
+			out[key] += strconv.Itoa(count[before])
+		}
 	}
-	for _, at := range secrets {
-		value = strings.Replace(value, connect.Hidden, stored[at[0]:at[1]], 1)
-	}
-	return value
+	return out
 }

@@ -42,18 +42,9 @@ func TestSecretsInURLs(t *testing.T) {
 		"value.token == 'a' ? x : y@z":                                    "value.token == 'a' ? x : y@z",
 		"a,b":                                                             "a,b",
 	} {
-		got := maskAddress(value)
-		if got != want {
+		if got := (masks{}).value("k", value); got != want {
 			t.Errorf("%s was masked as %s, want %s", value, got, want)
 		}
-		back := map[string]string{"k": got}
-		if unmask(back, map[string]string{"k": value}); back["k"] != value {
-			t.Errorf("%s was unmasked as %s", value, back["k"])
-		}
-	}
-	moved := map[string]string{"k": "http://user:[hidden]@other:9"}
-	if unmask(moved, map[string]string{"k": "http://user:pa55@host:1"}); moved["k"] != "http://user:pa55@other:9" {
-		t.Errorf("with another host it is %s", moved["k"])
 	}
 }
 

@@ -141,7 +141,7 @@ func (w *Worker) Put(ctx context.Context, name string, config map[string]string,
 	if err := permit(name, old, exists, conditions); err != nil {
 		return Info{}, false, err
 	}
-	unmask(config, old.Config)
+	unmask(w.o.Plugins, config, old.Config)
 	info, err = w.put(ctx, name, config, old, exists)
 	return info, !exists, err
 }
@@ -173,7 +173,7 @@ func (w *Worker) Patch(ctx context.Context, name string, patch map[string]*strin
 		return Info{}, err
 	}
 	config := w.patched(name, patch)
-	unmask(config, old.Config)
+	unmask(w.o.Plugins, config, old.Config)
 	if err := nameFits(name, config); err != nil {
 		return Info{}, err
 	}
@@ -271,7 +271,7 @@ func (w *Worker) Topics(name string) ([]string, error) {
 	if !w.o.Tracking {
 		return nil, &Problem{403, "Topic tracking is disabled."}
 	}
-	return append([]string{}, w.status.Topics(name)...), nil
+	return w.activeTopics(name), nil
 }
 
 // ResetTopics resets the active topics of a connector.
@@ -299,7 +299,7 @@ func (w *Worker) Validate(ctx context.Context, plugin string, config map[string]
 	}
 	if old, exists := w.config.Connector(config["name"]); exists {
 		config = maps.Clone(config)
-		unmask(config, old.Config)
+		unmask(w.o.Plugins, config, old.Config)
 	}
 	infos, err := w.validated(config)
 	var p *Problem

@@ -46,9 +46,7 @@ func (v *validation) overrides(policy OverridePolicy) {
 			if !ok || !policy.refuses(rest) {
 				continue
 			}
-			if isSecret(rest) {
-				value = connect.Hidden
-			}
+			value = masks{}.value(rest, value)
 			v.add(key, connect.ConfigError{Key: key, Value: value, Rule: "the worker's policy " + policy.Name + " does not allow '" + rest + "' to be overridden in the connector configuration"}.Error())
 		}
 	}

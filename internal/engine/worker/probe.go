@@ -17,7 +17,7 @@ func (w *Worker) probed(ctx context.Context, name string, config map[string]stri
 	old, exists := w.config.Connector(strings.TrimSpace(name))
 	config = maps.Clone(config)
 	config["name"] = strings.TrimSpace(name)
-	unmask(config, old.Config)
+	unmask(w.o.Plugins, config, old.Config)
 	if exists && maps.Equal(old.Config, config) {
 		return nil
 	}
@@ -29,11 +29,22 @@ func (w *Worker) probed(ctx context.Context, name string, config map[string]stri
 	return refusal(infos)
 }
 
-// patched applies a patch to the configuration of an existing connector.
+// patched applies a patch to the configuration of an existing connector. The secrets that it does not set are masked, so that
+// the rules of unmask apply to them.
 func (w *Worker) patched(name string, patch map[string]*string) map[string]string {
 	old, _ := w.config.Connector(name)
 	config := map[string]string{}
 	maps.Copy(config, old.Config)
+	if !w.o.ShowSecrets {
+		config = masksOf(w.o.Plugins, config).values(config)
+	}
+	patch = maps.Clone(patch)
+	for key, shown := range maskedKeys(old.Config) {
+		if v, ok := patch[shown]; ok {
+			patch[key] = v
+			delete(patch, shown)
+		}
+	}
 	for k, v := range patch {
 		switch {
 		case v == nil && strings.HasSuffix(k, "."):

@@ -5,8 +5,10 @@ package worker
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -28,65 +30,91 @@ func secretsOf(plugins *connect.Plugins, written, resolved map[string]string) se
 	var out secrets
 	keys := masksOf(plugins, written)
 	for k, value := range resolved {
-		text, known := written[k]
-		switch {
-		case len(value) < leastSecret:
-		case known && text != value:
-			out = append(append(out, placeholders(text, value)...), withinAddress(value)...)
-		case connect.Placeholder.MatchString(value): // not resolved
-		case keys.secret(k):
-			out = append(out, secret{value, connect.Hidden})
-		default:
-			out = append(out, withinAddress(value)...)
+		if text, known := written[k]; known && text != value {
+			out = append(append(out, secret{value, keys.value(k, text)}), provided(text, value)...)
+		}
+		for _, part := range keys.texts(k, value) {
+			out = append(out, secret{part, connect.Hidden})
 		}
 	}
+	out = out.withSpellings()
 	// A password that also occurs as a public value, such as the user name, is not redacted: that
 	// would make messages unreadable.
 	open := map[string]bool{}
 	for _, shown := range keys.config(written) {
 		open[shown] = true
 	}
-	out = slices.DeleteFunc(out, func(s secret) bool { return open[s.value] })
-	// Longest first, so that a secret that contains another one is replaced as a whole.
-	slices.SortFunc(out, func(a, b secret) int {
+	out = slices.DeleteFunc(out, func(s secret) bool { return open[s.value] || len(s.value) < leastSecret })
+	return out.ordered()
+}
+
+// ordered sorts the longest first, so that a secret that contains another one is replaced as a whole.
+func (s secrets) ordered() secrets {
+	slices.SortFunc(s, func(a, b secret) int {
 		return cmp.Or(cmp.Compare(len(b.value), len(a.value)), strings.Compare(a.value, b.value), strings.Compare(a.shown, b.shown))
 	})
+	return slices.CompactFunc(s, func(a, b secret) bool { return a.value == b.value })
+}
+
+// Redactor returns a function that replaces the secrets of a configuration in a text, as the worker does in its messages.
+func Redactor(plugins *connect.Plugins, written, resolved map[string]string) func(text string) string {
+	return secretsOf(plugins, written, resolved).hide
+}
+
+// texts returns the secrets of a setting, and those parts of them that a plugin may quote on their own.
+func (m masks) texts(key, value string) (out []string) {
+	if _, salt, ok := strings.Cut(key, saltMark); ok {
+		out = append(out, salt)
+	}
+	for _, at := range append(m.spans(key, value), secretParts(key, value)...) {
+		out = append(out, value[at.from:at.to])
+	}
+	if !m.secret(key) || onlyRefers(key, value) {
+		return out
+	}
+	if _, password, ok := strings.Cut(value, ":"); ok && strings.HasSuffix(oneWord(key), "userinfo") {
+		out = append(out, password)
+	}
+	if words := strings.Fields(value); len(words) == 2 && slices.Contains([]string{"basic", "bearer"}, strings.ToLower(words[0])) {
+		out = append(out, words[1])
+	}
 	return out
 }
 
-// withinAddress returns the secrets in the URLs of a value, both encoded and decoded.
-func withinAddress(value string) secrets {
-	var out secrets
-	for _, at := range addressSecrets(value) {
-		found := value[at[0]:at[1]]
-		if len(found) < leastSecret {
-			continue
-		}
-		out = append(out, secret{found, connect.Hidden})
-		if plain, err := url.PathUnescape(found); err == nil && plain != found {
-			out = append(out, secret{plain, connect.Hidden})
+// withSpellings adds the forms that secrets take in messages: trimmed, quoted, and encoded or decoded for a URL.
+func (s secrets) withSpellings() secrets {
+	for _, x := range slices.Clone(s) {
+		quoted := strconv.Quote(x.value)
+		plain, _ := url.PathUnescape(x.value) // "" if it is not encoded
+		for _, form := range []string{strings.TrimSpace(x.value), quoted[1 : len(quoted)-1], plain, url.QueryEscape(x.value), url.PathEscape(x.value)} {
+			if form != x.value {
+				s = append(s, secret{form, x.shown})
+			}
 		}
 	}
-	return out
+	return s
 }
 
-// placeholders returns a resolved value, and the part of it that replaced the first placeholder if
-// that is surrounded by other text.
-func placeholders(text, value string) secrets {
-	out := secrets{{value, text}}
-	at := connect.Placeholder.FindStringIndex(text)
-	if at == nil {
-		return out
+// provided returns the parts of a resolved value that have replaced the placeholders of text. They are derived from the value,
+// since a provider may have others by now. The text between two placeholders may occur in their values too, so it is
+// searched for from both ends.
+func provided(text, value string) (out secrets) {
+	names, between := connect.Placeholder.FindAllString(text, -1), connect.Placeholder.Split(text, -1)
+	last := len(names) - 1
+	if last < 0 || len(between) != len(names)+1 {
+		return nil
 	}
-	before, after := text[:at[0]], text[at[1]:]
-	inner, ok := strings.CutPrefix(value, before)
-	if !ok {
-		return out
+	value = strings.TrimSuffix(strings.TrimPrefix(value, between[0]), between[last+1])
+	front, back := value, value
+	for i := range last {
+		if part, rest, ok := strings.Cut(front, between[i+1]); ok {
+			out, front = append(out, secret{part, names[i]}), rest
+		}
+		if at := strings.LastIndex(back, between[last-i]); at >= 0 {
+			out, back = append(out, secret{back[at+len(between[last-i]):], names[last-i]}), back[:at]
+		}
 	}
-	if inner, ok = strings.CutSuffix(inner, after); ok && inner != value && len(inner) >= leastSecret {
-		out = append(out, secret{inner, text[at[0]:at[1]]})
-	}
-	return out
+	return append(out, secret{front, names[last]}, secret{back, names[0]})
 }
 
 // hide replaces all secrets in a text.
@@ -113,6 +141,7 @@ func (s secrets) hideInError(err error) error {
 // redact removes the secrets from a validation result. Values are shown with their placeholders.
 func (i *ConfigInfos) redact(s secrets, keys masks, written map[string]string) {
 	i.Name = s.hide(i.Name)
+	names := maskedKeys(written)
 	for n := range i.Configs {
 		v := &i.Configs[n].Value
 		text, ok := written[v.Name]
@@ -126,21 +155,24 @@ func (i *ConfigInfos) redact(s secrets, keys masks, written map[string]string) {
 		for e := range v.Errors {
 			v.Errors[e] = s.hide(v.Errors[e])
 		}
+		v.Name = cmp.Or(names[v.Name], v.Name)
 	}
 	for n := range i.Warnings {
 		i.Warnings[n] = s.hide(i.Warnings[n])
 	}
 	for n := range i.ignored {
-		i.ignored[n].Message = s.hide(i.ignored[n].Message)
+		x := &i.ignored[n]
+		x.Subject, x.Message = cmp.Or(names[x.Subject], x.Subject), s.hide(x.Message)
 	}
 }
 
-// hidden returns the secrets of the connector's current configuration.
+// hidden returns the secrets of the connector's current configuration, and of the one that its tasks have.
 func (c *connector) hidden() secrets {
-	if c.config == nil {
-		return c.w.secretsOf(c.set.config, c.set.resolved)
+	out := c.w.secretsOf(c.config, c.resolved)
+	if !maps.Equal(c.resolved, c.set.resolved) {
+		out = append(out, c.w.secretsOf(c.set.config, c.set.resolved)...).ordered()
 	}
-	return c.w.secretsOf(c.config, c.resolved)
+	return out
 }
 
 func (w *Worker) secretsOf(written, resolved map[string]string) secrets {

@@ -3,10 +3,12 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -22,6 +24,15 @@ type Status struct {
 	Type      string          `json:"type"`
 	// Standby are the workers that keep copies of the state.
 	Standby []string `json:"-"`
+}
+
+// Failure returns why the connector or one of its tasks has failed; "" if none has.
+func (s Status) Failure() string {
+	trace := s.Connector.Trace
+	for i := range s.Tasks {
+		trace = cmp.Or(trace, s.Tasks[i].Trace)
+	}
+	return strings.TrimPrefix(trace, traceClass)
 }
 
 // ConnectorStatus is the state of a connector, apart from its tasks.
@@ -167,8 +178,13 @@ func (w *Worker) TaskConfigs(name string) ([]TaskConfig, error) {
 		return nil, notFound("Connector %s not found", name)
 	}
 	out := []TaskConfig{}
+	m := append(masksOf(w.o.Plugins, s.Config), masksOf(w.o.Plugins, s.AppliedConfig)...) // tasks need not name their plugins
 	for i, t := range s.Tasks {
-		out = append(out, TaskConfig{TaskID{name, i}, w.shown(t)})
+		shown := maps.Clone(t)
+		if !w.o.ShowSecrets {
+			shown = m.config(t)
+		}
+		out = append(out, TaskConfig{TaskID{name, i}, shown})
 	}
 	return out, nil
 }

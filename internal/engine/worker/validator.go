@@ -5,7 +5,6 @@ package worker
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -36,6 +35,8 @@ type Validator struct {
 	Settings runtime.WorkerSettings
 	// Group is group.id, which sinks cannot use as their consumer group; "" disables the check.
 	Group string
+
+	stored map[string]string // the present configuration of the connector
 }
 
 // Validate validates a configuration. Invalid settings are reported in the result; an error means
@@ -68,7 +69,7 @@ func (o *Validator) Validate(config map[string]string) (*ConfigInfos, error) {
 	for _, e := range unknown {
 		infos.Warnings = append(infos.Warnings, e.Error())
 	}
-	for _, e := range masksLeft(config) {
+	for _, e := range masksLeft(o.Plugins, config, o.stored) {
 		infos.Add(e.Key, e.Error())
 	}
 	infos.redact(hidden, masksOf(o.Plugins, config), config)
@@ -78,17 +79,6 @@ func (o *Validator) Validate(config map[string]string) (*ConfigInfos, error) {
 // declares reports whether a setting is declared by a plugin or the framework.
 func (i *ConfigInfos) declares(key string) bool {
 	return slices.ContainsFunc(i.Configs, func(c ConfigInfo) bool { return c.Value.Name == key && c.Definition != nil })
-}
-
-// masksLeft returns an error for each value that contains a mask without a stored secret.
-func masksLeft(config map[string]string) connect.ConfigErrors {
-	var errs connect.ConfigErrors
-	for _, k := range slices.Sorted(maps.Keys(config)) {
-		if strings.Contains(config[k], connect.Hidden) {
-			errs = append(errs, connect.ConfigError{Key: k, Value: connect.Hidden, Rule: "the value is the mask of a secret, but this connector has no stored secret for it", Hint: "enter the actual value"})
-		}
-	}
-	return errs
 }
 
 // task creates a task as the worker does, and adds its errors.
@@ -129,5 +119,8 @@ func (v *validation) checkGroup(kind connect.PluginKind) {
 // validated validates a configuration with the settings of this worker.
 func (w *Worker) validated(config map[string]string) (*ConfigInfos, error) {
 	o := Validator{Plugins: w.o.Plugins, Override: w.o.Override, Providers: w.o.Providers, Settings: w.o.Settings, Group: w.o.Group}
+	if old, exists := w.config.Connector(config["name"]); exists {
+		o.stored = old.Config
+	}
 	return o.Validate(config)
 }
