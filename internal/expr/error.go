@@ -5,6 +5,7 @@ package expr
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -37,6 +38,13 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, " (field %s)", e.Field)
 	}
 	return b.String()
+}
+
+// Value returns the value that Reason quotes; "" for none. It may have been computed from the content of a record.
+func (e *Error) Value() string {
+	quoted, _ := strconv.QuotedPrefix(e.Reason[max(0, strings.IndexByte(e.Reason, '"')):])
+	value, _ := strconv.Unquote(quoted) // "" if there is no quotation
+	return value
 }
 
 // position is the source position and field of a node, for errors.

@@ -102,7 +102,7 @@ func (e *errorHandler) handle(r *connect.Record, f *failure, o origin, tx *trans
 	}
 	if e.topic == "" {
 		e.warnings.Add(warnSkipped, string(f.stage), "Failed records are skipped because errors.tolerance is all, and they are not stored anywhere. "+
-			"Set errors.deadletterqueue.topic.name to keep them. First error: "+re.Reason, 1)
+			"Set errors.deadletterqueue.topic.name to keep them. "+firstError+re.Reason, 1)
 	}
 	e.m.Skipped.Add(1)
 	return nil
@@ -135,7 +135,7 @@ func (e *errorHandler) describe(r *connect.Record, f *failure, o *origin) *Recor
 	if e.messages {
 		re.Reason, re.Text = f.err.Error(), beginning(r, o)
 	} else {
-		re.Reason = withoutContent(f.err.Error(), r, o)
+		re.Reason = withoutContent(f.err, r, o)
 	}
 	return re
 }
@@ -148,7 +148,7 @@ func (e *errorHandler) hide(err error, batch []connect.Record) error {
 	var names []string
 	var content [][]byte
 	for i := range batch {
-		names = append(appendNames(names, batch[i].Value), batch[i].Topic)
+		names = appendRecordNames(names, &batch[i])
 		content = append(content, contentOf(&batch[i], &origin{})...)
 	}
 	slices.Sort(names)

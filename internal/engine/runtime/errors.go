@@ -5,6 +5,7 @@ package runtime
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -55,6 +56,25 @@ func (e *RecordError) short() string {
 
 // Unwrap returns the original error, which may contain content of the record.
 func (e *RecordError) Unwrap() error { return e.Err }
+
+// firstError is followed by the reason why a record has failed in a warning.
+const firstError = "First error: "
+
+// beforeReason matches what comes before the text of an error that a plugin has returned about records: in a RecordError, in
+// an error of a sink, and in a warning. Such a text is always the end of its message.
+var beforeReason = regexp.MustCompile(ToleranceExceeded + `: (?:task .*?, stage \w+, \S*: )?|\b(?:put|flush): |` + firstError)
+
+// ReasonWithheld replaces the reason why a record has failed.
+const ReasonWithheld = `the reason may have content of records, and is only shown to users with the right "records"`
+
+// WithoutReason returns a trace or the message of a warning without the reason why records have failed. Plugins quote records in
+// it, also in forms that no search for their content finds.
+func WithoutReason(text string) string {
+	if at := beforeReason.FindStringIndex(text); at != nil {
+		return text[:at[1]] + ReasonWithheld
+	}
+	return text
+}
 
 // ErrFenced is wrapped by the error of Run if another instance of the task has taken over. Restarting this
 // one at once would fence the other.

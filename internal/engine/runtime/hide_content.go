@@ -4,6 +4,7 @@ package runtime
 
 import (
 	"bytes"
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,34 +24,44 @@ var quotation = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\([^()]*\)`)
 // longNumber matches a number in an error that is not part of a name.
 var longNumber = regexp.MustCompile(`(^|\s)[-+]?\d[\d.]{3,}`)
 
+// sqlName matches the name of a table or index in SQL, as in the advice of an error.
+var sqlName = regexp.MustCompile(`"(?:[^"\n]|"")+"\."(?:[^"\n]|"")+"|USING INDEX "(?:[^"\n]|"")+"`)
+
+// computed is an error that quotes a value which was computed from a record, and is therefore not found in it.
+type computed interface{ Value() string }
+
 // withoutContent returns the text of an error with [hidden] instead of content of the record. Converters,
-// transforms and connectors quote the value that they refuse.
+// transforms and connectors quote the value that they refuse. This keeps content out of logs as far as it can be found;
+// users who must not see any get WithoutReason.
 //
 // The names of topics, tables and schemas are not hidden, although change events have them in their values too:
 // the advice in an error would be useless without them.
-func withoutContent(text string, r *connect.Record, o *origin) string {
-	return withoutAll(text, append(appendNames(nil, r.Value), r.Topic), contentOf(r, o))
+func withoutContent(err error, r *connect.Record, o *origin) string {
+	content := contentOf(r, o)
+	if c := computed(nil); errors.As(err, &c) && c.Value() != "" {
+		content = append(content, []byte(c.Value()))
+	}
+	return withoutAll(err.Error(), appendRecordNames(nil, r, o.changed, o.failed), content)
 }
 
-// withoutAll returns text with [hidden] instead of content, except for names.
+// withoutAll returns text with [hidden] instead of content, except for names and for the literals of JSON.
 func withoutAll(text string, names []string, content [][]byte) string {
+	names = append(slices.Clip(names), "null", "true", "false")
 	content = slices.DeleteFunc(content, func(c []byte) bool { return isName(names, string(c)) })
-	text = quotation.ReplaceAllStringFunc(text, func(q string) string {
+	text = replaceOutside(text, names, quotation.FindAllStringIndex(text, -1), func(q string) string {
 		inner := q[1 : len(q)-1]
 		if plain, err := strconv.Unquote(q); err == nil {
 			inner = plain
 		}
 		inner = strings.TrimSuffix(inner, "…")
-		for _, c := range content {
-			if inner != "" && (q[0] == '"' && quoted(c, inner) || string(c) == inner) {
-				return q[:1] + connect.Hidden + q[len(q)-1:]
-			}
+		if !isName(names, inner) && slices.ContainsFunc(content, func(c []byte) bool { return inner != "" && (q[0] == '"' && quoted(c, inner) || string(c) == inner) }) {
+			return q[:1] + connect.Hidden + q[len(q)-1:]
 		}
 		return q
 	})
 	for _, c := range content {
 		if len(c) >= minContent && len(c) <= len(text) {
-			text = strings.ReplaceAll(text, string(c), connect.Hidden)
+			text = replaceOutside(text, names, occurrences(text, string(c)), func(string) string { return connect.Hidden })
 		}
 	}
 	return longNumber.ReplaceAllStringFunc(text, func(match string) string {
@@ -60,6 +71,45 @@ func withoutAll(text string, names []string, content [][]byte) string {
 		}
 		return match
 	})
+}
+
+// replaceOutside replaces ranges of a text, which are in order, unless they are within a name.
+func replaceOutside(text string, names []string, ranges [][]int, replace func(string) string) string {
+	if len(ranges) == 0 {
+		return text
+	}
+	named := make([]bool, len(text))
+	kept := sqlName.FindAllStringIndex(text, -1)
+	for _, name := range names {
+		kept = append(kept, occurrences(text, name)...)
+	}
+	for _, at := range kept {
+		for i := at[0]; i < at[1]; i++ {
+			named[i] = true
+		}
+	}
+	var out strings.Builder
+	end := 0
+	for _, at := range ranges {
+		if slices.Contains(named[at[0]:at[1]], false) {
+			out.WriteString(text[end:at[0]] + replace(text[at[0]:at[1]]))
+			end = at[1]
+		}
+	}
+	return out.String() + text[end:]
+}
+
+// occurrences returns the ranges of a part in a text.
+func occurrences(text, part string) (out [][]int) {
+	for end := 0; part != ""; {
+		i := strings.Index(text[end:], part)
+		if i < 0 {
+			break
+		}
+		end += i + len(part)
+		out = append(out, []int{end - len(part), end})
+	}
+	return out
 }
 
 // fieldName matches what follows the name of a field in JSON.
@@ -98,6 +148,16 @@ func contentOf(r *connect.Record, o *origin) [][]byte {
 	}
 	if r.Value.IsNull() && len(o.rawValue) > 0 {
 		all = append(all, o.rawValue)
+	}
+	return all
+}
+
+// appendRecordNames appends the topics and the schema names of records, which may be nil.
+func appendRecordNames(all []string, records ...*connect.Record) []string {
+	for _, r := range records {
+		if r != nil {
+			all = append(appendNames(appendNames(all, r.Key), r.Value), r.Topic)
+		}
 	}
 	return all
 }

@@ -46,6 +46,9 @@ func TestRecordContentIsHiddenInErrorsAndLog(t *testing.T) {
 				if !strings.HasPrefix(err.Error(), "Tolerance exceeded in error handler: ") || !strings.Contains(err.Error(), tc.kept) {
 					t.Errorf("the error is %s", err)
 				}
+				if cut := WithoutReason(err.Error()); strings.Contains(cut, tc.kept) || !strings.Contains(cut, ", stage ") {
+					t.Errorf("without its reason, the error is %s", cut)
+				}
 				for where, text := range map[string]string{"error": err.Error(), "log": log.String()} {
 					if strings.Contains(text, "4929") != (asked == "true") {
 						t.Errorf("%s: %s", where, text)
@@ -68,9 +71,38 @@ func TestTopicAndTableNamesAreNotHidden(t *testing.T) {
 	}
 	r := connect.Record{Topic: "shop.public.orders", Value: value(envelope,
 		value(source, connect.String("public"), connect.String("orders"), connect.String("postgresql")), value(row, connect.String("a secret")))}
-	got := withoutContent(`(table public.orders) io.debezium.connector.postgresql.Source refuses "a secret" of shop.public.orders`, &r, &origin{})
+	got := withoutContent(errors.New(`(table public.orders) io.debezium.connector.postgresql.Source refuses "a secret" of shop.public.orders`), &r, &origin{})
 	if want := `(table public.orders) io.debezium.connector.postgresql.Source refuses "[hidden]" of shop.public.orders`; got != want {
 		t.Errorf("the error is %s", got)
+	}
+}
+
+// Names and literals are kept although they occur in the content, or have a part that is content.
+func TestAdviceIsNotHidden(t *testing.T) {
+	text := connect.NewSchema(connect.TypeString).MustBuild()
+	of := func(name, value string) connect.Value {
+		return connect.StructValue(&connect.Struct{Schema: connect.NewStruct(name).Field("a", text).MustBuild(), Values: []connect.Value{connect.String(value)}})
+	}
+	raw := &origin{rawValue: []byte("D\x00\x00@\x01Kt\x00\x05public")}
+	for _, c := range []struct {
+		r    connect.Record
+		o    *origin
+		kept string
+	}{
+		{connect.Record{Topic: "routed"}, raw, `ALTER TABLE "public"."t" REPLICA IDENTITY USING INDEX "t";`},
+		{connect.Record{Topic: "shop.public.t"}, raw, `table "t" has no key`},
+		{connect.Record{Topic: "routed", Key: of("shop.public.t.Key", "1"), Value: connect.String("shop")}, &origin{}, `schema shop.public.t.Key is incompatible`},
+		{connect.Record{Value: of("my_shop.public.t.Value", "shop")}, &origin{}, `schema my_shop.public.t.Value is incompatible`},
+		{connect.Record{Value: connect.String("shop")}, &origin{changed: &connect.Record{Topic: "shop.public.t"}}, `subject shop.public.t-value`},
+		{connect.Record{Key: connect.String("false"), Value: connect.String(`[null,"17"]`)}, &origin{}, `{"type":["null","long"],"compatible":false}`},
+	} {
+		if got := withoutContent(errors.New(c.kept), &c.r, c.o); got != c.kept {
+			t.Errorf("%s becomes %s", c.kept, got)
+		}
+	}
+	r := connect.Record{Topic: "orders", Value: connect.String("all orders of Ann")}
+	if got := withoutContent(errors.New("cannot parse all orders of Ann"), &r, &origin{}); got != "cannot parse [hidden]" {
+		t.Errorf("content with a name in it becomes %s", got)
 	}
 }
 
@@ -83,7 +115,7 @@ func TestFieldNamesAreNotHidden(t *testing.T) {
 		{`{"schema":{"type":"int8"},"payload":4929123}`, `INT8: 4929123 is too much for orders-4929123`, `INT8: [hidden] is too much for orders-4929123`},
 		{`{"my secret": 1}`, `unexpected "secret"`, `unexpected "[hidden]"`},
 	} {
-		if got := withoutContent(c.err, &connect.Record{}, &origin{rawValue: []byte(c.raw)}); got != c.want {
+		if got := withoutContent(errors.New(c.err), &connect.Record{}, &origin{rawValue: []byte(c.raw)}); got != c.want {
 			t.Errorf("the error about %s is %s, want %s", c.raw, got, c.want)
 		}
 	}
@@ -146,6 +178,9 @@ func TestContentOfABatchIsHidden(t *testing.T) {
 		err := h.run().wait()
 		if err == nil || !strings.Contains(err.Error(), "duplicate key (email)=(") || !strings.Contains(err.Error(), topic) || tries != 2 {
 			t.Errorf("the error after %d tries is %v", tries, err)
+		}
+		if cut := WithoutReason(fmt.Sprint(err)); strings.Contains(cut, "duplicate key") {
+			t.Errorf("without its reason, the error is %s", cut)
 		}
 		for where, text := range map[string]string{"error": fmt.Sprint(err), "log": log.String()} {
 			if strings.Contains(text, "someone@example") != (asked == "true") || !strings.Contains(text, "duplicate key") {
