@@ -25,6 +25,7 @@ import (
 	"github.com/connectd/connectd/daemon/client"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/ui"
 )
@@ -82,7 +83,9 @@ func quickstart(ctx context.Context, plugins List, dir string, out io.Writer) er
 	if err != nil {
 		return err
 	}
-	return serve(ctx, plugins, settings, unknown, io.Discard, func(ctx context.Context, d *daemon) error {
+	levels := &rest.Levels{}
+	levels.WithoutAudit()
+	return serve(ctx, plugins, settings, unknown, levels, io.Discard, func(ctx context.Context, d *daemon) error {
 		if err := d.worker.Write(ctx, quickstartInput, browse.NewRecords{Create: true}); err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	schema "github.com/connectd/connectd/internal/avroschema"
 	"github.com/connectd/connectd/internal/convert/avro"
 	"github.com/connectd/connectd/internal/convert/registered"
+	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/schemaregistry"
 	"github.com/connectd/connectd/internal/schemaregistry/server"
 )
@@ -162,6 +163,7 @@ func (r *registry) serve(l net.Listener, passwords map[string]string, log *slog.
 	if passwords != nil {
 		s.Handler = withPassword(r.schemas, check(passwords))
 	}
+	s.Handler = rest.GuardLoopback(l, s.Handler)
 	r.http = append(r.http, s)
 	go func() { r.served <- s.Serve(l) }()
 }

@@ -108,13 +108,12 @@ func run(ctx context.Context, plugins List, f runFlags, files []string) error {
 	if err != nil {
 		return err
 	}
-	return serve(ctx, plugins, settings, unknown, os.Stderr, func(ctx context.Context, d *daemon) error { return d.apply(ctx, connectors) })
+	return serve(ctx, plugins, settings, unknown, &rest.Levels{}, os.Stderr, func(ctx context.Context, d *daemon) error { return d.apply(ctx, connectors) })
 }
 
 // serve runs the daemon until ctx ends, a signal arrives or it fails. out gets its addresses. It calls started when the
 // worker is ready for connectors.
-func serve(ctx context.Context, plugins List, settings config.Settings, unknown connect.ConfigErrors, out io.Writer, started func(context.Context, *daemon) error) error {
-	levels := &rest.Levels{}
+func serve(ctx context.Context, plugins List, settings config.Settings, unknown connect.ConfigErrors, levels *rest.Levels, out io.Writer, started func(context.Context, *daemon) error) error {
 	levels.Set(settings.String(config.LogLevel))
 	log := slog.New(levels.Handler(newLogger(os.Stderr, settings.String(config.LogFormat), rest.Everything).Handler()))
 	ctx, stop := signalContext(ctx, log)

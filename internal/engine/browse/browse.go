@@ -37,6 +37,8 @@ type Query struct {
 	Time int64
 	// Key is the key of the records, as text, and Contains a part of key or value in any case; "" for all.
 	Key, Contains string
+	// DeadLettersOf are connectors: only the records whose error headers name one of them match. nil for all records.
+	DeadLettersOf []string
 	// Limit is the maximum number of records; 0 for DefaultRecords.
 	Limit int
 }
@@ -144,7 +146,7 @@ func (b *browser) bounds(ctx context.Context) ([]Partition, error) {
 // newest reads backwards, in ranges that grow until enough records match.
 func (b *browser) newest(ctx context.Context) ([]Record, bool, error) {
 	size := int64(b.q.Limit)
-	if b.q.Key != "" || b.q.Contains != "" {
+	if b.q.Key != "" || b.q.Contains != "" || b.q.DeadLettersOf != nil {
 		size = max(size, 2000)
 	}
 	found, to := []Record{}, maps.Clone(b.ends)
@@ -278,6 +280,17 @@ func (b *browser) match(run *kafka.Run, to int64, enough int) (found []Record, n
 	return found, min(run.Next, to)
 }
 
+// writerOf returns the connector that has written a dead letter; "" if it is not known. The last header counts: earlier ones
+// came with the record that failed.
+func writerOf(r *kafka.Record) string {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == "__connect.errors.connector.name" {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
 func (b *browser) record(partition int32, r *kafka.Record) (Record, bool) {
 	header := func(name string) []byte {
 		for i := range r.Headers {
@@ -286,6 +299,9 @@ func (b *browser) record(partition int32, r *kafka.Record) (Record, bool) {
 			}
 		}
 		return nil
+	}
+	if b.q.DeadLettersOf != nil && !slices.Contains(b.q.DeadLettersOf, writerOf(r)) {
+		return Record{}, false
 	}
 	out := Record{Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Key: b.decoder.text(b.topic, true, header, r.Key)}
 	if b.q.Key != "" && out.Key.Text != b.q.Key && out.Key.Text != `"`+b.q.Key+`"` {

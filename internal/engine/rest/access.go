@@ -24,6 +24,8 @@ type caller struct {
 	// need is the right that the request needs, and connector what it is about if its path does not say so.
 	need      right
 	connector string
+	// newLevel is the log level that the request has set.
+	newLevel string
 }
 
 type callerKey struct{}
@@ -124,8 +126,8 @@ func (c *caller) visible(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.roles.allow(c.user, read, name) })
 }
 
-// unlimited reports whether the caller can read all connectors.
-func (c *caller) unlimited() bool { return c.roles.allow(c.user, read, allConnectors) }
+// unlimited reports whether the caller can see all connectors, with the content of their records.
+func (c *caller) unlimited() bool { return c.seesRecords(allConnectors) }
 
 // checkTopic returns an error unless the caller has a right for one of the connectors that use a topic, or for all
 // connectors.
@@ -154,5 +156,23 @@ func (c *caller) topics(h Herder, need right) func(topic string) bool {
 			used[topic] = true
 		}
 	}
-	return func(topic string) bool { return used[topic] }
+	own := c.ownTopics(h, need)
+	return func(topic string) bool {
+		return used[topic] || slices.Contains(own.Queues, topic) || need != change && own.Internal(topic) || need == read && own.Shared[topic] != nil
+	}
+}
+
+func (c *caller) ownTopics(h Herder, need right) worker.OwnTopics {
+	return h.OwnTopics(func(name string) bool { return c.roles.allow(c.user, need, name) })
+}
+
+// checkRecords is like checkTopic for reading. Of a dead letter queue that may have other records too, the caller can read
+// those that the returned connectors have written; nil stands for all records.
+func (c *caller) checkRecords(h Herder, topic string) (connectors []string, err error) {
+	if err = c.checkTopic(h, records, topic); err != nil {
+		if connectors = c.ownTopics(h, records).Shared[topic]; connectors != nil {
+			return connectors, nil
+		}
+	}
+	return nil, err
 }

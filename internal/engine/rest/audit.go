@@ -17,7 +17,7 @@ import (
 // auditComponent is the logger of the audit log. Its level DEBUG adds the requests that only read.
 const auditComponent = "audit"
 
-// repeated is how long the same request for records is logged only once. The page sends them every second.
+// repeated is how long the same request for records or for validation is logged only once. The page sends them often.
 const repeated = time.Minute
 
 // auditLog logs who has sent which request. It has names of connectors, topics and users, but no other part of a path,
@@ -30,7 +30,7 @@ type auditLog struct {
 }
 
 func (a *auditLog) log(c *caller, r *http.Request, status int) {
-	attrs := []any{"user", c.user, "client", r.RemoteAddr, "request", r.Method + " " + r.Pattern}
+	attrs := []any{"user", c.user, "client", r.RemoteAddr, "request", r.Method + " " + strings.TrimPrefix(r.Pattern, r.Method+" ")}
 	for _, object := range [][2]string{
 		{connectorKey, cmp.Or(r.PathValue("name"), c.connector)}, {"task", r.PathValue("task")}, {"topic", r.PathValue("topic")},
 		{"step", r.PathValue("step")}, {"logger", r.PathValue("logger")},
@@ -39,15 +39,21 @@ func (a *auditLog) log(c *caller, r *http.Request, status int) {
 			attrs = append(attrs, object[0], object[1])
 		}
 	}
+	if c.newLevel != "" { // whatever the level of the audit log is, since this request may have changed it
+		line := slog.NewRecord(time.Now(), slog.LevelInfo, "request", 0)
+		line.Add(append(attrs, "status", status, "new_level", c.newLevel)...)
+		_ = a.to.Handler().Handle(r.Context(), line) // as slog.Logger does
+		return
+	}
 	level := slog.LevelInfo
 	switch {
 	case status == http.StatusForbidden:
 	case status == http.StatusUnauthorized && c.user == Anonymous: // the first request of a browser
 		level = slog.LevelDebug
 	case status == http.StatusUnauthorized:
-	case c.need == anyone, c.need == read, r.Method == http.MethodOptions, strings.HasSuffix(r.Pattern, "/validate"):
+	case c.need == anyone, c.need == read, r.Method == http.MethodOptions:
 		level = slog.LevelDebug
-	case c.need == records:
+	case c.need == records, strings.HasSuffix(r.Pattern, "/validate"): // it connects to other systems, with stored secrets
 		if a.repeats(fmt.Sprint(attrs[6:], c.user, hostOf(r.RemoteAddr), r.Pattern, status)) {
 			level = slog.LevelDebug
 		}

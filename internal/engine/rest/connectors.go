@@ -109,7 +109,7 @@ func restartConnector(ctx context.Context, h Herder, r *http.Request) (any, erro
 	if !req.IncludeTasks && !req.OnlyFailed {
 		return &reply{status: http.StatusNoContent}, nil
 	}
-	return &reply{status: http.StatusAccepted, body: status}, nil
+	return &reply{status: http.StatusAccepted, body: callerOf(ctx).status(status)}, nil
 }
 
 func setTarget(target topics.Target, status int) handler {
@@ -162,7 +162,7 @@ func getOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	}
 	entries := []entry{}
 	for _, p := range ps {
-		entries = append(entries, entry{asJSON(p.Partition), asJSON(p.Offset)})
+		entries = append(entries, entry{asJSON(p.Partition), asJSON(callerOf(ctx).offset(r.PathValue("name"), p.Offset))})
 	}
 	return map[string]any{"offsets": entries}, nil
 }

@@ -21,6 +21,9 @@ import (
 // knows. Other workers sign them; users cannot send them.
 const internalPath = "/connectd/internal/"
 
+// otherWorker is the user of these requests in the audit log. That of the sender has the user who caused them.
+const otherWorker = "WORKER"
+
 // peerTimeout is how long a worker waits until another one begins to answer. Meanwhile a user waits as well.
 const peerTimeout = 3 * time.Second
 
@@ -38,12 +41,15 @@ func (s *Server) internalRoutes() {
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.mux.HandleFunc(method+" "+internalPath+path, func(w http.ResponseWriter, r *http.Request) {
+			c := &caller{user: otherWorker}
+			w = &auditWriter{ResponseWriter: w, log: func(status int) { s.audit.log(c, r, status) }}
 			if err := s.fromPeer(r); err != nil {
+				c.user = Anonymous
 				s.o.Log.Warn("refused a request that should come from another worker", "client", r.RemoteAddr, "request", r.Method+" "+r.URL.Path, "error", err)
 				answer(w, nil, err)
 				return
 			}
-			ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+			ctx, cancel := context.WithTimeout(context.WithValue(r.Context(), callerKey{}, c), requestTimeout)
 			defer cancel()
 			result, err := do(ctx, s.herder, r)
 			finish(w, result, err)

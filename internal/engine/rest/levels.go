@@ -40,7 +40,7 @@ var levelNames = map[string]slog.Level{
 
 // Levels are the log levels, which can be changed at run time. Components and connectors inherit the
 // level of root unless they have their own. The level of a connector takes precedence over that of a
-// component. Levels are safe for concurrent use; the zero value is ready to use.
+// component. The audit log inherits no level above INFO. Levels are safe for concurrent use; the zero value is ready to use.
 type Levels struct {
 	// Root is the level of root.
 	Root slog.LevelVar
@@ -62,6 +62,9 @@ func (l *Levels) Set(name string) bool {
 	return ok
 }
 
+// WithoutAudit switches the audit log off, for a worker that only shows an example.
+func (l *Levels) WithoutAudit() { l.change(auditComponent, offLevel, []string{auditComponent}) }
+
 // Handler returns a handler that passes messages to next according to their level. next must have the
 // level Everything. The attributes "component" and "connector" determine the logger.
 func (l *Levels) Handler(next slog.Handler) slog.Handler { return &leveled{levels: l, next: next} }
@@ -76,6 +79,9 @@ func (l *Levels) owned() map[string]slog.Level {
 // of returns the level for a component and connector.
 func (l *Levels) of(component, connector string) slog.Level {
 	own := l.owned()
+	if _, set := own[component]; component == auditComponent && !set {
+		return min(l.Root.Level(), slog.LevelInfo)
+	}
 	if len(own) == 0 {
 		return l.Root.Level()
 	}

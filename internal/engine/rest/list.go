@@ -29,7 +29,7 @@ func (s *Server) listConnectors(ctx context.Context, h Herder, r *http.Request) 
 	})
 }
 
-// listKey identifies a response: what it has, and for which user, unless that user can read all connectors.
+// listKey identifies a response: what it has, and for which user, unless that user can see everything.
 type listKey struct {
 	status, info bool
 	user         string
@@ -80,7 +80,7 @@ func (s *Server) expanded(ctx context.Context, h Herder, names []string, status,
 		}
 		if status {
 			out.WriteString(`"status":`)
-			if err := appendTo(out, st); err != nil {
+			if err := appendTo(out, callerOf(ctx).status(st)); err != nil {
 				return nil, err
 			}
 		}

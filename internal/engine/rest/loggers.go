@@ -61,6 +61,7 @@ func (s *Server) setLevel(ctx context.Context, h Herder, r *http.Request) (any, 
 		return nil, &worker.Problem{Status: http.StatusNotFound, Message: "invalid log level '" + *body.Level + "'."}
 	}
 	name, all := r.PathValue("logger"), s.loggers(h)
+	callerOf(ctx).newLevel = levelName(level)
 	changed := s.o.Levels.change(name, level, all)
 	if len(changed) == 0 {
 		for _, own := range s.equivalents(h, name) {

@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
-// overviewKey identifies an overview: its first sample, and for which user, unless that user can read all connectors.
+// overviewKey identifies an overview: its first sample, and for which user, unless that user can see everything.
 type overviewKey struct {
 	since int64
 	user  string
@@ -32,6 +32,9 @@ func (s *Server) getOverview(ctx context.Context, h Herder, r *http.Request) (an
 		out := s.overview(building, h, since)
 		if !c.unlimited() {
 			out.Connectors = slices.DeleteFunc(out.Connectors, func(s worker.Summary) bool { return !c.roles.allow(c.user, read, s.Name) })
+			for i := range out.Connectors {
+				out.Connectors[i] = c.summary(h, out.Connectors[i])
+			}
 		}
 		return encode(out)
 	})

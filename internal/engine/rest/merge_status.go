@@ -32,7 +32,7 @@ func (s *Server) getStatus(ctx context.Context, h Herder, r *http.Request) (any,
 		addReports(h, st.Name, st.Tasks, all)
 		addConnectorWarnings(&st, all)
 	}
-	return st, nil
+	return callerOf(ctx).status(st), nil
 }
 
 // involved returns the other workers that have the instance, tasks or standby copies of a connector.
@@ -65,7 +65,7 @@ func (s *Server) getTaskStatus(ctx context.Context, h Herder, r *http.Request) (
 	if peers := owners(h, one); len(h.Peers()) > 0 {
 		addReports(h, name, one, gather[reports](ctx, s, h, peers, "reports?connector="+url.QueryEscape(name)))
 	}
-	return one[0], nil
+	return callerOf(ctx).taskStatus(name, one[0]), nil
 }
 
 // addReports completes the status of tasks with the reports of other workers. A task whose worker has not answered has a

@@ -25,5 +25,6 @@ func postReplay(ctx context.Context, h Herder, r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
+	q.Readable = callerOf(ctx).topics(h, records)
 	return h.Replay(ctx, r.PathValue("name"), q)
 }

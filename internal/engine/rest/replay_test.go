@@ -11,6 +11,7 @@ import (
 )
 
 func (h *herder) Replay(_ context.Context, name string, q worker.ReplayRequest) (worker.Replay, error) {
+	q.Readable = nil
 	h.ask("replay %s %+v", name, q)
 	return worker.Replay{Topic: "errors"}, h.err
 }
@@ -18,7 +19,7 @@ func (h *herder) Replay(_ context.Context, name string, q worker.ReplayRequest) 
 func TestReplay(t *testing.T) {
 	h := &herder{}
 	const path = "/connectd/v1/connectors/a/replay"
-	if w := ask(server(h), "POST", path, `{"records":["0:3"],"dry_run":true}`); w.Code != 200 || h.asked[0] != "replay a {Records:[0:3] All:false Next: To: DryRun:true}" {
+	if w := ask(server(h), "POST", path, `{"records":["0:3"],"dry_run":true}`); w.Code != 200 || h.asked[0] != "replay a {Records:[0:3] All:false Next: To: DryRun:true Readable:<nil>}" {
 		t.Errorf("returned %d %s, asked %v", w.Code, w.Body, h.asked)
 	}
 	if w := ask(server(h), "POST", path, `{"record":"0:3"}`); w.Code != 400 || !strings.Contains(w.Body.String(), `unknown field \"record\"`) {

@@ -7,9 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -176,26 +174,4 @@ func repeatedParameter(r *http.Request) error {
 
 func frameworkError(status int) error {
 	return &worker.Problem{Status: status, Message: "HTTP " + statusLine(status)}
-}
-
-// localHost reports whether the Host header names this machine, and the Origin header as well or an allowed origin.
-func localHost(r *http.Request, allowed func(origin string) bool) bool {
-	if !isLocalName(r.Host) {
-		return false
-	}
-	origin := r.Header.Get("Origin")
-	if origin == "" || allowed(origin) {
-		return true
-	}
-	u, err := url.Parse(origin)
-	return err == nil && isLocalName(u.Host)
-}
-
-func isLocalName(hostport string) bool {
-	host, _, err := net.SplitHostPort(hostport)
-	if err != nil {
-		host = strings.Trim(hostport, "[]")
-	}
-	ip := net.ParseIP(host)
-	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
 }

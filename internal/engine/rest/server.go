@@ -41,6 +41,7 @@ type Herder interface {
 	TaskStatus(name string, task int) (worker.TaskStatus, error)
 	TaskConfigs(name string) ([]worker.TaskConfig, error)
 	Topics(name string) ([]string, error)
+	OwnTopics(mine func(connector string) bool) worker.OwnTopics
 	ResetTopics(ctx context.Context, name string) error
 	Positions(ctx context.Context, name string) ([]connect.Position, error)
 	AlterPositions(ctx context.Context, name string, ps []connect.Position, state string) (string, error)
@@ -191,10 +192,7 @@ func (s *Server) Serve(l net.Listener) error { return s.ServePart(l, Whole) }
 // several listeners. On a loopback listener it rejects requests with a foreign Host or Origin
 // header, which protects against DNS rebinding and cross-site requests.
 func (s *Server) ServePart(l net.Listener, part Part) error {
-	handler := endpoint{s: s, part: part}
-	if addr, ok := l.Addr().(*net.TCPAddr); ok {
-		handler.local = addr.IP.IsLoopback()
-	}
+	handler := endpoint{s: s, part: part, local: onLoopback(l)}
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout + 10*time.Second,
 		IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
@@ -252,7 +250,8 @@ func (f endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.o.Headers[i].apply(w.Header(), time.Now())
 	}
 	if f.local && !localHost(r, s.o.CrossOrigin.allows) {
-		answer(w, nil, &worker.Problem{Status: http.StatusForbidden, Message: "This listener only accepts local requests, but the Host or Origin header names another host."})
+		s.audit.log(callerOf(r.Context()), r, errNotLocal.Status)
+		answer(w, nil, errNotLocal)
 		return
 	}
 	if f.part != Admin {

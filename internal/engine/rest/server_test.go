@@ -32,6 +32,8 @@ type herder struct {
 	classes map[string]string
 }
 
+func (*herder) OwnTopics(func(string) bool) worker.OwnTopics { return worker.OwnTopics{} }
+
 func (h *herder) ask(format string, args ...any) {
 	h.asked = append(h.asked, fmt.Sprintf(format, args...))
 }

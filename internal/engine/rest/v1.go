@@ -77,7 +77,7 @@ func getRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	if q.Time < 0 || q.Time != 0 && q.From != nil {
 		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "Query parameter time must be milliseconds since the epoch, and cannot be combined with from"}
 	}
-	if err := callerOf(ctx).checkTopic(h, records, r.PathValue("topic")); err != nil {
+	if q.DeadLettersOf, err = callerOf(ctx).checkRecords(h, r.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	return h.Records(ctx, r.PathValue("topic"), q)

@@ -80,8 +80,8 @@ func TestWrite(t *testing.T) {
 func TestRecords(t *testing.T) {
 	const path = "/connectd/v1/topics/a%2Fb/records"
 	for query, want := range map[string]string{
-		"": "a/b {From:map[] Time:0 Key: Contains: Limit:100}", "?limit=7&time=5&key=k&contains=x": "a/b {From:map[] Time:5 Key:k Contains:x Limit:7}",
-		"?from=1:2,0:9": "a/b {From:map[0:9 1:2] Time:0 Key: Contains: Limit:100}",
+		"": "a/b {From:map[] Time:0 Key: Contains: DeadLettersOf:[] Limit:100}", "?limit=7&time=5&key=k&contains=x": "a/b {From:map[] Time:5 Key:k Contains:x DeadLettersOf:[] Limit:7}",
+		"?from=1:2,0:9": "a/b {From:map[0:9 1:2] Time:0 Key: Contains: DeadLettersOf:[] Limit:100}",
 		"?limit=0":      "", "?limit=1001": "", "?from=x": "", "?time=-1": "", "?time=1&from=0:1": "", "?limit=x": "",
 	} {
 		h := &herder{}

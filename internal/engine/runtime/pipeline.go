@@ -64,7 +64,7 @@ func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pip
 		m: t.o.Metrics, log: t.o.Log, warnings: t.o.warnings, turn: turn{m: t.o.Metrics},
 	}
 	if p.errors.topic != "" {
-		if err := ensureErrorTopic(ctx, c.cluster, t.p.framework, 1); err != nil {
+		if err := t.ensureErrorTopic(ctx, c.cluster, 1); err != nil {
 			return nil, err
 		}
 	}

@@ -159,13 +159,18 @@ func compileAll(list []string) []*javaregex.Pattern {
 }
 
 // ensureErrorTopic creates the dead letter queue unless it exists. In Kafka Connect 4.3 it has one partition.
-// If the default replication factor exceeds the number of brokers, the topic gets that of the brokers.
-func ensureErrorTopic(ctx context.Context, cluster *kafka.Cluster, c connect.Config, partitions int32) error {
+// If the default replication factor exceeds the number of brokers, the topic gets that of the brokers. A queue that the
+// task has created is reported: it is then known to be the connector's own.
+func (t *Task) ensureErrorTopic(ctx context.Context, cluster *kafka.Cluster, partitions int32) error {
+	c := t.p.framework
 	spec := kafka.TopicSpec{Name: c.String(keyErrorTopic), Partitions: partitions, Replication: int16(c.Int(keyErrorReplication))}
-	_, err := cluster.EnsureTopic(ctx, spec)
+	created, err := cluster.EnsureTopic(ctx, spec)
 	if err != nil && !c.Has(keyErrorReplication) {
 		spec.Replication = -1
-		_, err = cluster.EnsureTopic(ctx, spec)
+		created, err = cluster.EnsureTopic(ctx, spec)
+	}
+	if created && t.o.OnTopic != nil {
+		t.o.OnTopic(spec.Name)
 	}
 	if err != nil {
 		return fmt.Errorf("create the dead letter queue: %w", err)

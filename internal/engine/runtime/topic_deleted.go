@@ -51,7 +51,7 @@ func (r *sinkRun) restoreErrorTopic(ctx context.Context) error {
 	if known := r.w.directory.topics[r.errors.topic]; known != nil {
 		partitions = int32(len(known.targets))
 	}
-	if err := ensureErrorTopic(ctx, r.client.cluster, r.t.p.framework, partitions); err != nil {
+	if err := r.t.ensureErrorTopic(ctx, r.client.cluster, partitions); err != nil {
 		return err
 	}
 	n, err := r.client.cluster.Refresh(ctx, r.errors.topic)

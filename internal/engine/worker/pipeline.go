@@ -121,15 +121,10 @@ func (w *Worker) Pipeline(name string) (Pipeline, error) {
 		return Pipeline{}, internal("Cannot describe connector %s: %v", name, hidden.hideInError(err))
 	}
 	out := Pipeline{
-		Topics: []string{}, Steps: []Step{}, DeadLetterQueue: s.Config["errors.deadletterqueue.topic.name"],
+		Topics: w.activeTopics(name), Steps: []Step{}, DeadLetterQueue: s.Config["errors.deadletterqueue.topic.name"],
 		Activity: w.Activity(name),
 	}
 	out.From, out.To = runtime.Endpoints(w.o.Plugins, w.mask(s.Config))
-	for _, topic := range w.status.Topics(name) {
-		if topic != out.DeadLetterQueue {
-			out.Topics = append(out.Topics, topic)
-		}
-	}
 	for _, p := range plans {
 		out.Steps = append(out.Steps, Step{
 			Name: p.Alias, Type: connect.SimpleName(p.Type), Text: hidden.hide(p.Text), Changelog: p.Changelog,

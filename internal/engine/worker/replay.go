@@ -38,6 +38,9 @@ type ReplayRequest struct {
 	To string `json:"to,omitempty"`
 	// DryRun only returns what would be replayed.
 	DryRun bool `json:"dry_run,omitempty"`
+	// Readable reports whether the user may read all records of a topic; nil if so for all. From another dead letter queue, only
+	// records that name the connector are replayed.
+	Readable func(topic string) bool `json:"-"`
 }
 
 // Replay is the response to a ReplayRequest.
@@ -72,6 +75,7 @@ func (w *Worker) Replay(ctx context.Context, name string, q ReplayRequest) (Repl
 	if err != nil {
 		return Replay{}, err
 	}
+	r.shared = q.Readable != nil && !q.Readable(r.queue)
 	found, next, err := r.find(ctx, q)
 	if err != nil {
 		return Replay{}, err
@@ -104,6 +108,7 @@ type replayer struct {
 	partitions  int32
 	done        map[int32]OffsetSet
 	foreign     bool // the connector reads a different cluster
+	shared      bool // the queue may have records that the user must not read
 	internal    []string
 	topics      map[string]kafka.Topic // that records go to
 }
@@ -249,6 +254,8 @@ func (r *replayer) check(ctx context.Context, f *ReplayRecord) error {
 	}
 	if of := header["__connect.errors.connector.name"]; of != "" && of != r.name {
 		return fmt.Errorf("it belongs to connector %s", of)
+	} else if of == "" && r.shared {
+		return errors.New("it does not name this connector, and the user has no right for all records of the topic")
 	}
 	if r.done[f.from.Partition].Has(f.from.Offset) {
 		return errReplayed

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rest
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/worker"
+)
+
+// This file removes what may be content of records from the responses for users without the right "records".
+
+// seesRecords reports whether the caller can read the content of the records of a connector.
+func (c *caller) seesRecords(connector string) bool { return c.roles.allow(c.user, records, connector) }
+
+// status returns the status of a connector as the caller may see it.
+func (c *caller) status(st worker.Status) worker.Status {
+	if !c.seesRecords(st.Name) {
+		st.Tasks = slices.Clone(st.Tasks)
+		for i := range st.Tasks {
+			st.Tasks[i] = c.taskStatus(st.Name, st.Tasks[i])
+		}
+	}
+	return st
+}
+
+// taskStatus returns the status of a task as the caller may see it.
+func (c *caller) taskStatus(connector string, t worker.TaskStatus) worker.TaskStatus {
+	if !c.seesRecords(connector) {
+		t.Trace, t.Warnings = runtime.WithoutReason(t.Trace), slices.Clone(t.Warnings)
+		for i := range t.Warnings {
+			t.Warnings[i].Message = runtime.WithoutReason(t.Warnings[i].Message)
+		}
+	}
+	return t
+}
+
+// summary returns the summary of a connector as the caller may see it.
+func (c *caller) summary(h Herder, s worker.Summary) worker.Summary {
+	if c.seesRecords(s.Name) {
+		return s
+	}
+	s.Warnings = slices.Clone(s.Warnings)
+	for i := range s.Warnings {
+		s.Warnings[i] = runtime.WithoutReason(s.Warnings[i])
+	}
+	if s.Error != "" { // it is a trace, or just the reason why a record has failed
+		st, _ := h.Status(s.Name) // it may have been deleted meanwhile
+		s.Error = cmp.Or(c.status(st).Failure(), "A record has failed: "+runtime.ReasonWithheld)
+	}
+	return s
+}
+
+// offset returns a source offset as the caller may see it. Sources keep keys of rows in offsets, to resume after them. Which
+// members these are is not known, so only numbers and booleans are shown.
+func (c *caller) offset(connector string, v connect.Value) connect.Value {
+	if c.seesRecords(connector) || v.IsNull() {
+		return v
+	}
+	if v.Kind() != connect.KindMap {
+		return connect.String(connect.Hidden)
+	}
+	members := slices.Clone(v.Map())
+	for i := range members {
+		switch members[i].Value.Kind() {
+		case connect.KindString, connect.KindBytes, connect.KindArray, connect.KindMap, connect.KindStruct:
+			members[i].Value = connect.String(connect.Hidden)
+		default:
+		}
+	}
+	return connect.Map(members)
+}
