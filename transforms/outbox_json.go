@@ -41,7 +41,7 @@ func (j *outboxJSON) expand(a *connect.Arena, payload connect.Value, s *connect.
 	v, schema, err := j.parse(a, payload)
 	if err != nil {
 		j.warnings.Add("payload_not_expanded", j.name, "Payloads stay strings, since they cannot be expanded, so the records have different schemas. "+
-			"Write JSON objects, or set table.expand.json.payload=false. The first reason: "+payloadContent.ReplaceAllString(err.Error(), connect.Hidden), 1)
+			"Write JSON objects, or set table.expand.json.payload=false. First error: "+payloadContent.ReplaceAllString(err.Error(), connect.Hidden), 1)
 		return payload, s
 	}
 	return v, schema

@@ -102,7 +102,7 @@ func (e *errorHandler) handle(r *connect.Record, f *failure, o origin, tx *trans
 	}
 	if e.topic == "" {
 		e.warnings.Add(warnSkipped, string(f.stage), "Failed records are skipped because errors.tolerance is all, and they are not stored anywhere. "+
-			"Set errors.deadletterqueue.topic.name to keep them. "+firstError+re.Reason, 1)
+			"Set errors.deadletterqueue.topic.name to keep them. "+firstError+": "+re.Reason, 1)
 	}
 	e.m.Skipped.Add(1)
 	return nil

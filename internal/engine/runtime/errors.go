@@ -57,12 +57,15 @@ func (e *RecordError) short() string {
 // Unwrap returns the original error, which may contain content of the record.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// firstError is followed by the reason why a record has failed in a warning.
-const firstError = "First error: "
+// In warnings, these are followed by a colon and the reason why a record has failed. Those of plugins can use them too.
+const (
+	firstError = "First error"
+	lastError  = "Last error"
+)
 
 // beforeReason matches what comes before the text of an error that a plugin has returned about records: in a RecordError, in
 // an error of a sink, and in a warning. Such a text is always the end of its message.
-var beforeReason = regexp.MustCompile(ToleranceExceeded + `: (?:task .*?, stage \w+, \S*: )?|\b(?:put|flush): |` + firstError)
+var beforeReason = regexp.MustCompile(ToleranceExceeded + `: (?:task .*?, stage \w+, \S*: )?|\b(?:put|flush|` + firstError + `|` + lastError + `): `)
 
 // ReasonWithheld replaces the reason why a record has failed.
 const ReasonWithheld = `the reason may have content of records, and is only shown to users with the right "records"`

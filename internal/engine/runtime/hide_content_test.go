@@ -182,6 +182,11 @@ func TestContentOfABatchIsHidden(t *testing.T) {
 		if cut := WithoutReason(fmt.Sprint(err)); strings.Contains(cut, "duplicate key") {
 			t.Errorf("without its reason, the error is %s", cut)
 		}
+		for line := range strings.Lines(log.String()) { // it has the warning about the retry
+			if cut := WithoutReason(line); strings.Contains(cut, "duplicate key") {
+				t.Errorf("without its reason, the warning is %s", cut)
+			}
+		}
 		for where, text := range map[string]string{"error": fmt.Sprint(err), "log": log.String()} {
 			if strings.Contains(text, "someone@example") != (asked == "true") || !strings.Contains(text, "duplicate key") {
 				t.Errorf("%s: %s", where, text)

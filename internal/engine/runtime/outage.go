@@ -25,7 +25,11 @@ func (p *pipeline) waiting(subject string, err error) {
 		p.outageOver()
 	}
 	p.outage = subject
-	p.warnings.Check(warnOutage, subject, "The task is waiting for another system, and continues by itself once that is available. No records are skipped", err)
+	text := "The task is waiting for another system, and continues by itself once that is available. No records are skipped"
+	if subject != "start" && subject != "poll" { // the plugin had records, and may quote them
+		text += ". " + lastError
+	}
+	p.warnings.Check(warnOutage, subject, text, err)
 }
 
 // outageOver clears the warning, if it is up.
