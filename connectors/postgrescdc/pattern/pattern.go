@@ -30,6 +30,9 @@ func ParseList(list string) (List, error) {
 	var out List
 	for _, expr := range Split(list) {
 		re, err := Compile(expr)
+		if err != nil && strings.Contains(list, expr+",") {
+			return nil, fmt.Errorf(`%w; a comma ends an expression, write \, for one within it`, err)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,6 @@ import (
 type program struct {
 	code   []inst
 	groups int
-	names  map[string]int
 }
 
 type op uint8
@@ -127,7 +126,7 @@ func (m *matcher) step(in *inst, t *thread) bool {
 		t.at += len(in.text)
 	case opSet:
 		r, n := utf8.DecodeRuneInString(rest)
-		if n == 0 || !in.set(r) {
+		if n == 0 || !in.set.has(r) {
 			return false
 		}
 		t.at += n

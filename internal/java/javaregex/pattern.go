@@ -17,8 +17,11 @@ type Pattern struct {
 	// whole matches whole texts; it is nil if only program can match.
 	whole *regexp.Regexp
 	// first finds the first match, and is compiled when it is needed.
-	first   func() *regexp.Regexp
+	first func() *regexp.Regexp
+	// program is nil if package regexp can match all texts. If there are both, it is for texts with line terminators.
 	program *program
+	groups  int
+	names   map[string]int
 }
 
 // maxSteps limits the size of an expression that package regexp compiles, which determines the time of a match.
@@ -26,25 +29,38 @@ type Pattern struct {
 // times .{0,1000} in a row. A list of a thousand names as alternatives has about 30,000 steps.
 const maxSteps = 1 << 17
 
-// Compile compiles a regular expression of java.util.regex. Package regexp matches what it can; lookaround,
-// atomic groups, possessive quantifiers and operations on character classes are left to a matcher of this
-// package. Neither takes exponential time. Back-references are an error, since they would.
+// Compile compiles a regular expression of java.util.regex, and refuses what Java refuses. Package regexp matches what
+// it can; lookaround, atomic groups and possessive quantifiers are left to a matcher of this package. Neither takes
+// exponential time. Back-references are an error, since they would.
 func Compile(expr string) (*Pattern, error) {
-	if translated, err := translate(expr); err == nil {
-		steps := stepsOf(translated)
+	p, all := parse(expr)
+	if p.err != nil {
+		return nil, p.err
+	}
+	out := &Pattern{expr: expr, groups: p.groups, names: p.names}
+	if !p.backtracks {
+		steps := stepsOf(all.regexp)
 		if steps > maxSteps {
 			return nil, tooLarge(steps, maxSteps)
 		}
-		if whole, err := regexp.Compile(`\A(?:` + translated + `)\z`); err == nil && steps > 0 {
-			first := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(translated) })
-			return &Pattern{expr: expr, whole: whole, first: first}, nil
+		if whole, err := regexp.Compile(`\A(?:` + all.regexp + `)\z`); err == nil && steps > 0 {
+			text := all.regexp
+			out.whole, out.first = whole, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
 		}
 	}
-	p, err := parse(expr)
-	if err != nil {
-		return nil, err
+	if out.whole != nil && !p.endsLines {
+		return out, nil
 	}
-	return &Pattern{expr: expr, program: p}, nil
+	if p.tooLarge != nil {
+		return nil, p.tooLarge
+	}
+	out.program = &program{code: append(all.code, inst{op: opMatch}), groups: p.groups}
+	return out, nil
+}
+
+// backtracks reports whether a text is left to the program.
+func (p *Pattern) backtracks(text string) bool {
+	return p.program != nil && (p.whole == nil || strings.ContainsAny(text, lineTerminators))
 }
 
 // Check rejects strings and elements of lists that Compile rejects. It is a check of [connect.ConfigKey.Validate].
@@ -83,7 +99,7 @@ func (p *Pattern) String() string { return p.expr }
 
 // MatchString reports whether the pattern matches the whole text, like Java's Matcher.matches.
 func (p *Pattern) MatchString(text string) bool {
-	if p.program != nil {
+	if p.backtracks(text) {
 		return p.program.matches(text)
 	}
 	return p.whole.MatchString(text)
@@ -91,26 +107,15 @@ func (p *Pattern) MatchString(text string) bool {
 
 // find returns the indexes of the first match and its groups, as Regexp.FindStringSubmatchIndex does.
 func (p *Pattern) find(text string) []int {
-	if p.program != nil {
+	if p.backtracks(text) {
 		return p.program.find(text)
 	}
 	return p.first().FindStringSubmatchIndex(text)
 }
 
-// groups returns the number of capturing groups.
-func (p *Pattern) groups() int {
-	if p.program != nil {
-		return p.program.groups
-	}
-	return p.whole.NumSubexp()
-}
-
 // group returns the number of a named group, or -1.
 func (p *Pattern) group(name string) int {
-	if p.program == nil {
-		return p.whole.SubexpIndex(name)
-	}
-	if n, ok := p.program.names[name]; ok {
+	if n, ok := p.names[name]; ok {
 		return n
 	}
 	return -1

@@ -4,7 +4,9 @@ package javaregex
 
 import (
 	"fmt"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -39,9 +41,7 @@ func TestMatchesAgreeWithJava(t *testing.T) {
 		if got := results(p, groups >= 0); got != want {
 			t.Errorf("%s (regexp %t):\n got %s\nwant %s", expr, p.program == nil, got, want)
 		}
-		if program, err := parse(expr); err != nil {
-			t.Errorf("%s: %v", expr, err)
-		} else if got := results(&Pattern{program: program}, groups >= 0); got != want {
+		if got := results(backtracking(expr), groups >= 0); got != want {
 			t.Errorf("%s with the matcher of this package:\n got %s\nwant %s", expr, got, want)
 		}
 	}
@@ -69,4 +69,56 @@ func results(p *Pattern, groups bool) string {
 		out = append(out, result)
 	}
 	return strings.Join(out, " ")
+}
+
+// backtracking returns a pattern that uses only the matcher of this package.
+func backtracking(expr string) *Pattern {
+	p, all := parse(expr)
+	return &Pattern{program: &program{code: append(all.code, inst{op: opMatch}), groups: p.groups}}
+}
+
+// TestSyntaxAgreesWithJava has random sequences of the pieces of which expressions are made. What Java refuses is refused,
+// and what is accepted matches the same texts. Only what is documented as not supported is refused as well.
+func TestSyntaxAgreesWithJava(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/syntax.tsv")
+	testkit.Must(t, err)
+	lines := strings.Split(strings.TrimSuffix(string(recorded), "\n"), "\n")
+	decode := func(s string) string {
+		s, err := url.PathUnescape(s)
+		testkit.Must(t, err)
+		return s
+	}
+	texts := strings.Split(lines[0], "\t")
+	for _, line := range lines[1:] {
+		expr, want, _ := strings.Cut(line, "\t")
+		expr = decode(expr)
+		p, err := Compile(expr)
+		if err != nil || want == "invalid" {
+			if err == nil || want != "invalid" && !notSupported(err) {
+				t.Errorf("%q: error %v, Java has %s", expr, err, want)
+			}
+			continue
+		}
+		for _, p := range []*Pattern{p, backtracking(expr)} {
+			for i, text := range texts {
+				if text = decode(text); p.MatchString(text) != (want[i] == '+') || (p.find(text) != nil) != (want[i] != '-') {
+					t.Errorf("%q on %q (regexp %t): matches %t, finds %v; Java has %c", expr, text, !p.backtracks(text), p.MatchString(text), p.find(text), want[i])
+					break
+				}
+			}
+		}
+	}
+}
+
+func notSupported(err error) bool {
+	return slices.ContainsFunc([]string{"supported", "no maximum length", "ambiguous &", "lacks an operand"},
+		func(s string) bool { return strings.Contains(err.Error(), s) })
+}
+
+func TestParsingHasABudget(t *testing.T) {
+	for _, piece := range []string{`\p{L}`, `(?iu)[!-\x{10ffff}]`, `a{1000}`, `(?=a)`, `a{9000}|`} {
+		if _, err := Compile(strings.Repeat(piece, 20_000)); err == nil || !strings.Contains(err.Error(), "limit") {
+			t.Errorf("%s: error %v", piece, err)
+		}
+	}
 }

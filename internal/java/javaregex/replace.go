@@ -82,12 +82,12 @@ func parseGroup(re *Pattern, s string) (group, used int, err error) {
 		return 0, 0, errors.New(`$ needs the number or the {name} of a group; write \$ for the character`)
 	}
 	group = int(s[0] - '0')
-	if group > re.groups() {
+	if group > re.groups {
 		return 0, 0, fmt.Errorf("the regex has no group %d", group)
 	}
 	for used = 1; used < len(s) && s[used] >= '0' && s[used] <= '9'; used++ {
 		next := group*10 + int(s[used]-'0')
-		if next > re.groups() {
+		if next > re.groups {
 			break
 		}
 		group = next
