@@ -80,7 +80,9 @@ const (
 // whether it is generated, whether it is an identity column, and the value in rows that are older
 // than the column (null if unknown). The session must use Settings, which determine the format of
 // defaults. It requires version 12.
-const ColumnsSQL = `select a.attnum::int, a.attname::text, a.atttypid::bigint, a.atttypmod, a.attnotnull, a.attndims::int,
+const ColumnsSQL = `select a.attnum::int, a.attname::text, a.atttypid::bigint, a.atttypmod,
+ a.attnotnull and not exists (select from pg_catalog.pg_constraint n where n.conrelid = a.attrelid and n.contype = 'n' and not n.convalidated and n.conkey[1] = a.attnum),
+ a.attndims::int,
  case when a.attgenerated = '' then pg_catalog.pg_get_expr(d.adbin, d.adrelid) end, a.attgenerated <> '', a.attidentity <> '',
  case when a.atthasmissing then pg_catalog.array_to_string(a.attmissingval, '') end
  from pg_catalog.pg_attribute a left join pg_catalog.pg_attrdef d on d.adrelid = a.attrelid and d.adnum = a.attnum

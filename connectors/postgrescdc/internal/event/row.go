@@ -118,7 +118,7 @@ func (e *Emitter) matchingPlan(ctx context.Context, t *table.Plan, tuple []pgout
 		case tuple[i].Kind == pgoutput.ColumnNull && c.ForbidsNull():
 			t, err = e.Relations.AllowNull(t, i)
 		case c.Labels != nil && tuple[i].Kind == pgoutput.ColumnText && !slices.Contains(c.Labels, string(tuple[i].Data)):
-			if t, err = e.Relations.Refresh(ctx, t, e.log); err == nil {
+			if t, err = e.Relations.Refresh(ctx, t); err == nil {
 				t.AddLabel(i, tuple[i].Data)
 			}
 		}

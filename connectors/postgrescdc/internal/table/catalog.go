@@ -25,6 +25,8 @@ type CatalogTable struct {
 	Primary bool
 	// deferrable reports a deferrable primary key, which cannot be the replica identity.
 	deferrable bool
+	// deferredKey reports that the constraint of key is deferrable, be it the primary key or not.
+	deferredKey bool
 	// Published is the column list of the publication; nil if there is none or it was not loaded.
 	Published []string
 	// partitions has the quoted names of partitions whose old rows lack columns of the table's replica
@@ -93,14 +95,15 @@ func (t *CatalogTable) ChunkKey(r *Relation) []int {
 }
 
 // keySQL selects the primary key, else the unique index that is the replica identity, else the first
-// unique index by name. Partial indexes and indexes on expressions do not count. The columns are in the
-// order of the index.
-const keySQL = `SELECT i.indisprimary, i.indisprimary AND NOT i.indimmediate, array_agg(a.attname::text ORDER BY k.n)
+// unique index by name. Partial indexes and indexes on expressions do not count, nor do others with
+// generated columns, which the stream may lack. The columns are in the order of the index.
+const keySQL = `SELECT i.indisprimary, NOT i.indimmediate, array_agg(a.attname::text ORDER BY k.n)
  FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid
  CROSS JOIN LATERAL unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, n)
  JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
  WHERE i.indrelid = $1 AND i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL AND k.n <= i.indnkeyatts
- GROUP BY i.indexrelid, i.indisprimary, i.indimmediate, i.indisreplident, c.relname ORDER BY i.indisprimary DESC, i.indisreplident DESC, c.relname LIMIT 1`
+ GROUP BY i.indexrelid, i.indisprimary, i.indimmediate, i.indisreplident, c.relname
+ HAVING i.indisprimary OR i.indisreplident OR bool_and(a.attgenerated = '') ORDER BY i.indisprimary DESC, i.indisreplident DESC, c.relname LIMIT 1`
 
 // partitionsSQL lists the partitions of table $1 whose replica identity differs from that of the table
 // and is not FULL.
@@ -115,7 +118,8 @@ func Load(ctx context.Context, conn *pgx.Conn, id uint32) (*CatalogTable, error)
 	if t.Columns, err = types.LoadColumns(ctx, query(conn), id); err != nil {
 		return nil, err
 	}
-	err = conn.QueryRow(ctx, keySQL, id).Scan(&t.Primary, &t.deferrable, &t.key)
+	err = conn.QueryRow(ctx, keySQL, id).Scan(&t.Primary, &t.deferredKey, &t.key)
+	t.deferrable = t.Primary && t.deferredKey
 	if err != nil && err != pgx.ErrNoRows {
 		return nil, server.Wrap("read key", err)
 	}

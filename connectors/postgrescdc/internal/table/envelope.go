@@ -7,10 +7,12 @@ import (
 	"github.com/connectd/connectd/internal/debezium"
 )
 
-// EnvelopeSchemas are the schemas that the envelopes of all tables share. They are immutable.
+// EnvelopeSchemas are the schemas that the envelopes of all tables share. The planners of the stream and of all
+// snapshots have the same, so that they agree on the schema of a table. It is safe for concurrent use.
 type EnvelopeSchemas struct {
 	// Source is the schema of the source block, Transaction that of the transaction block.
 	Source, Transaction *connect.Schema
+	newest              newestColumns
 }
 
 // NewEnvelopeSchemas builds the schemas of Debezium 3.7.

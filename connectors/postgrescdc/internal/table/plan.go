@@ -43,7 +43,9 @@ type Plan struct {
 	generated bool
 	// deferrable and Partitions are those of CatalogTable.
 	deferrable bool
-	Partitions []string
+	// deferredKey reports that the constraint of the key is deferrable.
+	deferredKey bool
+	Partitions  []string
 	// CustomKey reports that the key comes from message.key.columns.
 	CustomKey bool
 	// textKeys are key schemas for values that KeySchema cannot represent; see KeySchemaWithTexts.

@@ -85,9 +85,14 @@ func (p *Planner) Plan(r Relation, known *CatalogTable) (*Plan, error) {
 		return nil, fmt.Errorf("plan table %s: %w", r.Name, err)
 	}
 	t.generated, t.deferrable, t.Partitions = known.lacksGenerated(&r), known.deferrable, known.partitions
+	t.deferredKey = known.deferredKey && slices.Equal(keys, known.key)
 	t.Described = make([]types.Column, len(r.Columns))
 	for i, c := range r.Columns {
 		t.Described[i] = known.describe(c)
+		t.Described[i].Late = p.schemas.newest.isLate(r.ID, known, t.Described[i].Number)
+		if t.Described[i].Generated && !slices.Contains(keys, c.Name) {
+			t.Described[i].NotNull = false // the stream may lack it, now or after the publication is altered
+		}
 		if !chosen && slices.Contains(keys, c.Name) && (r.Identity == 'd' && c.Identity || known.Primary) {
 			t.Described[i].NotNull = true
 		}
@@ -109,7 +114,7 @@ func (p *Planner) AllowNull(t *Plan, column int) (*Plan, error) {
 	next := &Plan{
 		Relation: t.Relation, Schema: t.Schema, Table: t.Table, Captured: true, SignalTable: t.SignalTable, ChunkKey: t.ChunkKey, Described: slices.Clone(t.Described),
 		Fingerprint: t.Fingerprint, Primary: t.Primary, CustomKey: t.CustomKey, generated: t.generated,
-		deferrable: t.deferrable, Partitions: t.Partitions,
+		deferrable: t.deferrable, deferredKey: t.deferredKey, Partitions: t.Partitions,
 	}
 	next.Described[column].NotNull = false
 	return next, p.build(next, t.keyNames())

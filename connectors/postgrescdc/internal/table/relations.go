@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
-	"github.com/connectd/connectd/connectors/postgrescdc/types"
 )
 
 // ErrInterrupted reports that ctx ended while a message was being handled. The message has had no effect
@@ -29,8 +27,6 @@ type Relations struct {
 	// Open returns the connection for catalog queries.
 	Open  func(ctx context.Context) (*pgx.Conn, error)
 	Plans map[uint32]*Plan
-	// newest has the number of the newest column that each table had when the task first saw it.
-	newest map[uint32]int
 	// baseline is from the start of the task; none after the server was replaced by another.
 	baseline baseline
 	// Warnings may be nil. warned has the current messages of each table by kind.
@@ -40,7 +36,7 @@ type Relations struct {
 
 // NewRelations returns Relations without plans. open returns the connection for catalog queries.
 func NewRelations(p *Planner, open func(ctx context.Context) (*pgx.Conn, error), warnings *connect.Warnings) *Relations {
-	return &Relations{Planner: p, Open: open, Plans: map[uint32]*Plan{}, newest: map[uint32]int{}, Warnings: warnings}
+	return &Relations{Planner: p, Open: open, Plans: map[uint32]*Plan{}, Warnings: warnings}
 }
 
 // ErrCatalogUnavailable reports that a row could not be handled because the catalog could not be queried.
@@ -108,7 +104,6 @@ func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit
 	if err != nil {
 		return fmt.Errorf("look up table %s: %w", r.Name, err)
 	}
-	rs.markLate(r.ID, known.Columns)
 	next, err := rs.Planner.Plan(r, known)
 	if err != nil {
 		return fmt.Errorf("%w; the relation message has the columns %s", err, r.text())
@@ -125,20 +120,7 @@ func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit
 
 // NoteNewest records the number of a table's newest column, unless the table is known already.
 func (rs *Relations) NoteNewest(table uint32, newest int) {
-	if _, ok := rs.newest[table]; !ok {
-		rs.newest[table] = newest
-	}
-}
-
-// markLate marks the columns that were added since the task started. If such a column is NOT NULL without a
-// default, its schema gets the zero value of the type as the default, so that registries accept it.
-func (rs *Relations) markLate(table uint32, columns []types.Column) {
-	if n := len(columns); n > 0 {
-		rs.NoteNewest(table, columns[n-1].Number)
-	}
-	for i := range columns {
-		columns[i].Late = columns[i].Number > rs.newest[table]
-	}
+	rs.Planner.schemas.newest.note(table, newest)
 }
 
 // Confirm verifies a relation message again once a transaction uses it that committed after the task
@@ -197,7 +179,7 @@ func (rs *Relations) AllowNulls(t *Plan, tuple []pgoutput.Column) (*Plan, error)
 // Refresh builds the plan of a table again from the current catalog, because a value does not match it. If
 // the catalog cannot be queried, the plan stays and the value is used as it is. If ctx ends, the error is
 // ErrInterrupted.
-func (rs *Relations) Refresh(ctx context.Context, t *Plan, log *slog.Logger) (*Plan, error) {
+func (rs *Relations) Refresh(ctx context.Context, t *Plan) (*Plan, error) {
 	err := rs.Observe(ctx, t.Relation, 0, 0)
 	switch {
 	case err == nil:
@@ -205,6 +187,6 @@ func (rs *Relations) Refresh(ctx context.Context, t *Plan, log *slog.Logger) (*P
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%w: %w", ErrInterrupted, err)
 	}
-	log.Warn("cannot reload table schema from the catalog", "error", err)
+	rs.Warnings.Note("schema_not_reloaded", t.Name, "cannot reload the schema of "+t.Name+" from the catalog; its records may have an enum label that their schema lacks: "+err.Error())
 	return t, nil
 }

@@ -30,6 +30,7 @@ const (
 	warnKeyInexact  = "key_loses_precision"
 	WarnNull        = "null_replaced_by_default"
 	WarnPartitions  = "partition_replica_identity"
+	warnDeferrable  = "key_deferrable"
 	WarnKeyChanged  = "key_changed"
 )
 
@@ -106,7 +107,13 @@ func (t *Plan) warnings() []Warning {
 			keyless.SQL = "ALTER TABLE " + t.Relation.Name.SQL() + " ADD PRIMARY KEY (id);"
 		}
 	}
-	return []Warning{keyless, {
+	deferred := Warning{Kind: warnDeferrable, What: "tables have a deferrable key: ",
+		Why: "within a transaction two rows can have the same key, as in UPDATE … SET id = id + 1. The delete of one then follows the record of the other, " +
+			"and sinks and log compaction lose that row. Recreate the constraint as NOT DEFERRABLE, or name columns that never change in message.key.columns"}
+	if t.deferredKey {
+		deferred.Columns = []string{t.Name}
+	}
+	return []Warning{keyless, deferred, {
 		Kind: WarnPartitions, Columns: t.Partitions, What: "partitions have another replica identity than " + t.Name + ": ",
 		Why: "ALTER TABLE … REPLICA IDENTITY on a partitioned table does not change its partitions, whose old rows lack columns; run", SQL: t.partitionFix(),
 	}}
