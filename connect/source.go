@@ -83,6 +83,10 @@ type SourceTaskContext struct {
 	// previous runs can no longer commit when the task is started, but may still hold connections and locks: their worker
 	// may be suspended or cut off. The task can take these away from them. It is "" in a dry run.
 	Identity string
+	// Confirm returns an error if another worker may run the task by now; the task should then fail with it. A task that was
+	// suspended calls it before it concludes from the state of the external system that data is lost, or changes that system.
+	// It may be called from any goroutine, and is nil in a dry run.
+	Confirm func(ctx context.Context) error
 	// DryRun is set if the records are only shown. There are no committed offsets then, and the task must not
 	// leave anything in the external system, even if the process is killed.
 	DryRun bool

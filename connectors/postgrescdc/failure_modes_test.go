@@ -128,7 +128,7 @@ func TestTransactionsThatBlockTheSlotAreLogged(t *testing.T) {
 	r := &taskRun{w: w, task: &task{}}
 	done := make(chan error, 1)
 	go func() { done <- r.tryBegin() }()
-	for _, want := range []string{fmt.Sprintf("pid %d since ", open.PgConn().PID()), "COMMIT PREPARED '" + gid + "' or ROLLBACK PREPARED"} {
+	for _, want := range []string{fmt.Sprintf("pid %d since ", open.PgConn().PID()), "'" + gid + "' in database"} {
 		w.eventually("the log names "+want, func() bool { return strings.Contains(log.text(), want) })
 	}
 	w.exec("COMMIT PREPARED '" + gid + "'")

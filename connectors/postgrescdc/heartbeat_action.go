@@ -11,9 +11,11 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 )
 
+const warnHeartbeat = "heartbeat_query_failed"
+
 // runHeartbeatQuery runs heartbeat.action.query every heartbeat.interval.ms, as Debezium
 // does, but in its own session and goroutine, so that a statement that hangs does not
-// block the stream. Statements never overlap. A failure is logged without the statement,
+// block the stream. Statements never overlap. A failure is reported without the statement,
 // which may contain secrets, and the next run is tried when it is due. It returns when ctx
 // is done.
 func (t *task) runHeartbeatQuery(ctx context.Context) {
@@ -25,7 +27,7 @@ func (t *task) runHeartbeatQuery(ctx context.Context) {
 	defer own.Close()
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
-	failed := false
+	defer t.warnings.Clear(warnHeartbeat, t.s.Slot.Name)
 	for {
 		select {
 		case <-ctx.Done():
@@ -33,14 +35,9 @@ func (t *task) runHeartbeatQuery(ctx context.Context) {
 		case <-ticker.C:
 		}
 		err := own.Do(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return server.Run(ctx, conn, statement) })
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return
-		case err != nil:
-			t.log.Warn("heartbeat.action.query failed; retrying at the next heartbeat", "error", server.RedactValues(err))
-		case failed:
-			t.log.Info("heartbeat.action.query works again")
 		}
-		failed = err != nil
+		t.warnings.Check(warnHeartbeat, t.s.Slot.Name, "heartbeat.action.query failed; retrying at the next heartbeat", server.RedactValues(err))
 	}
 }

@@ -117,7 +117,7 @@ func TestHeartbeatActionThatFails(t *testing.T) {
 			r.streams("1")
 			w.exec("CREATE TABLE nosuch (s text)")
 			if strings.Contains(c.query, "nosuch") {
-				w.eventually("it works again", func() bool { return strings.Contains(log.text(), "works again") })
+				w.eventually("it works again", func() bool { return !w.warns(warnHeartbeat) })
 			}
 			r.stop()
 			if strings.Contains(log.text(), "s3cret") {

@@ -133,7 +133,10 @@ func (t *task) work(ctx context.Context, b *connect.Batch) (bool, error) {
 				t.nextItem--
 				return true, nil
 			}
-			t.catalogPauses.Reset()
+			if t.catalogPauses.Count > 0 {
+				t.catalogPauses.Reset()
+				t.warnings.Clear(warnLookup, t.s.Server.Database)
+			}
 		}
 		if b.Full() || e.ReselectFull() || !e.InTransaction() && crowded(b) {
 			return true, nil
@@ -143,6 +146,9 @@ func (t *task) work(ctx context.Context, b *connect.Batch) (bool, error) {
 	t.queued = nil
 	return false, nil
 }
+
+// warnLookup is the kind of the warning that the stream waits for the catalog.
+const warnLookup = "catalog_unavailable"
 
 // again reports whether a message should be handled again. A relation message, and the first row
 // after it, query the catalog, which fails when ctx is done or the server is
@@ -164,9 +170,8 @@ func (t *task) again(ctx context.Context, data []byte, err error) bool {
 		server.CloseConn(t.catalog.PgConn())
 		t.catalog = nil
 	}
-	pause := t.catalogPauses.Next()
-	t.log.Warn("table lookup failed; retrying", "error", err, "pause", pause)
-	backoff.Wait(ctx, pause)
+	t.warnings.Check(warnLookup, t.s.Server.Database, "table lookup failed; retrying, and no changes are written until it succeeds", err)
+	backoff.Wait(ctx, t.catalogPauses.Next())
 	return true
 }
 

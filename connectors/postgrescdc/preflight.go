@@ -4,6 +4,8 @@ package postgrescdc
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -13,32 +15,33 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
-// preflight checks the server before anything is created on it, and logs what users should know.
+// preflight checks the server before anything is created on it, and reports what users should know.
 func (t *task) preflight(ctx context.Context, conn *pgx.Conn, tables []server.CapturedTable, stored *offset.Offset) error {
 	start := preflight.Start{Again: stored != nil, CreatesSlot: stored == nil || t.wantsData(true), Snapshots: t.readsAtOnce(tables, stored)}
+	began := time.Now()
 	findings, limit, err := preflight.CheckStart(ctx, conn, t.s, start)
 	if err != nil {
 		return err
 	}
 	t.logFindings(findings)
+	t.setup.show(t.warnings, findings, time.Since(began))
+	t.warnings.Clear(server.WarnUnmonitored, t.s.Slot.Name)
 	if limit >= 0 {
 		t.unwatched = true
-		t.log.Warn("replication slot is not monitored: the connection limit of the user is too low", "connections", limit)
+		t.warnings.Set(server.WarnUnmonitored, t.s.Slot.Name, fmt.Sprintf("replication slot is not monitored: the user is limited to %d connections; raise the limit, and restart the task", limit))
 	}
 	return nil
 }
 
+// logFindings reports the findings that are not checked again.
 func (t *task) logFindings(findings []preflight.Finding) {
 	for _, f := range findings {
-		attrs, text := []any{"why", f.Why}, f.What+": "+f.Why
-		if f.SQL != "" {
-			attrs, text = append(attrs, "sql", server.ShortAdvice(f.SQL)), text+". Run "+server.ShortAdvice(f.SQL)
+		switch {
+		case f.Missing != "":
+			t.warnings.Add(f.Missing, t.s.Publication.Name, f.Message(), 1)
+		case f.Kind == "":
+			t.log.Info(f.Message())
 		}
-		if f.Missing != "" {
-			t.warnings.Add(f.Missing, t.s.Publication.Name, text, 1)
-			continue
-		}
-		t.log.Warn(f.What, attrs...)
 	}
 }
 

@@ -169,7 +169,7 @@ func TestRestartChecksOnlyWhatItNeeds(t *testing.T) {
 	r = w.start()
 	defer r.stop()
 	r.until(2)
-	for _, want := range []string{"lacks public.b b, public.b_b", "share the topic srv.public.b_b", "replication slot is not monitored"} {
+	for _, want := range []string{"lacks public.b b, public.b_b", "share the topic srv.public.b_b: ", "replication slot is not monitored"} {
 		if strings.Count(log.text(), want) != 1 {
 			t.Errorf("the log does not say exactly once that %q:\n%s", want, log.text())
 		}

@@ -53,7 +53,7 @@ func (t *task) watchChannels(ctx context.Context) {
 	if p := t.emitter.Offset.Channels; p != nil {
 		from = *p
 	}
-	t.signals.Watch(ctx, &t.wg, t.s, t.worker, t.log, from)
+	t.signals.Watch(ctx, &t.wg, t.s, t.worker, t.log, t.warnings, from)
 }
 
 // wake wakes the goroutine that waits for c, now or later.

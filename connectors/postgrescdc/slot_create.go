@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"time"
 
@@ -17,6 +16,12 @@ import (
 	"github.com/connectd/connectd/internal/backoff"
 )
 
+// warnRecreated is the kind of the warning that the slot has been recreated for recreationPatience.
+const (
+	warnRecreated      = "slot_recreated"
+	recreationPatience = time.Minute
+)
+
 // createSlot creates the slot of the connector, and recreates it as long as tables or the publication
 // were altered in the meantime. PostgreSQL does not track every transaction that ends while
 // a slot is being created. If such a transaction altered a table, the slot's relation messages may
@@ -25,7 +30,8 @@ import (
 // the transactions that wait for the locks.
 func (t *task) createSlot(ctx context.Context, repl *pgconn.PgConn) (server.CreatedSlot, error) {
 	between := backoff.Retries{Policy: backoff.Policy{Initial: 50 * time.Millisecond, Max: 2 * time.Second}}
-	loggedAt := time.Now()
+	began := time.Now()
+	defer t.warnings.Clear(warnRecreated, t.s.Slot.Name)
 	for {
 		made, altered, err := t.tryCreateSlot(ctx, repl)
 		if err != nil {
@@ -35,12 +41,11 @@ func (t *task) createSlot(ctx context.Context, repl *pgconn.PgConn) (server.Crea
 			t.log.Info("replication slot created", "slot", t.s.Slot.Name, "lsn", made.ConsistentPoint.String())
 			return made, nil
 		}
-		level := slog.LevelInfo
-		if time.Since(loggedAt) >= server.BusyLogInterval {
-			level, loggedAt = slog.LevelWarn, time.Now()
+		if time.Since(began) >= recreationPatience {
+			t.warnings.Set(warnRecreated, t.s.Slot.Name, "the replication slot is created again and again because tables are altered meanwhile, and nothing is read until that pauses: "+altered)
 		}
 		pause := between.Next()
-		t.log.Log(ctx, level, "tables were altered while the replication slot was created; recreating it", "slot", t.s.Slot.Name, "altered", altered, "tries", between.Count, "pause", pause)
+		t.log.Info("tables were altered while the replication slot was created; recreating it", "slot", t.s.Slot.Name, "altered", altered, "tries", between.Count, "pause", pause)
 		if err := server.DropSlot(ctx, repl, t.s.Slot.Name); err != nil {
 			return server.CreatedSlot{}, err
 		}
@@ -61,7 +66,7 @@ func (t *task) tryCreateSlot(ctx context.Context, repl *pgconn.PgConn) (made ser
 	if err != nil {
 		return server.CreatedSlot{}, "", fmt.Errorf("read oldest running transaction ID: %w", err)
 	}
-	if made, err = server.CreateSlot(ctx, t.s, repl, t.log, t.s.Slot.Name, false); err != nil {
+	if made, err = server.CreateSlot(ctx, t.s, repl, t.warnings, t.s.Slot.Name, false); err != nil {
 		return server.CreatedSlot{}, "", err
 	}
 	if altered, err = t.alteredSince(ctx, before); err != nil {
@@ -72,7 +77,7 @@ func (t *task) tryCreateSlot(ctx context.Context, repl *pgconn.PgConn) (made ser
 
 // createTemporarySlot creates a slot only for its exported snapshot: nothing is streamed from it.
 func (t *task) createTemporarySlot(ctx context.Context, repl *pgconn.PgConn) (server.CreatedSlot, error) {
-	return server.CreateSlot(ctx, t.s, repl, t.log, server.TemporarySlotName(t.s.Slot.Name), true)
+	return server.CreateSlot(ctx, t.s, repl, t.warnings, server.TemporarySlotName(t.s.Slot.Name), true)
 }
 
 // alteredSQL lists the tables and publications altered by transactions from $1 on, and whether

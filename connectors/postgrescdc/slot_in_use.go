@@ -28,9 +28,10 @@ func (t *task) checkSlotInUse(ctx context.Context, conn *pgconn.PgConn, from lsn
 	slot, err := t.slotInUse(ctx)
 	switch {
 	case err != nil:
-		t.log.Warn("cannot verify the slot position before streaming started", "slot", t.s.Slot.Name, "error", err)
+		t.warnings.Note("slot_not_verified", t.s.Slot.Name, "cannot verify the slot position again after streaming started; "+
+			"if another consumer has advanced the slot at that moment, changes are missing: "+err.Error())
 		return nil
-	case slot == nil || slot.PID != int64(conn.PID()): // the slot of another server, or already released
+	case slot == nil || slot.PID != server.BackendPID(conn): // the slot of another server, or already released
 		return nil
 	}
 	return server.CheckSlotOffset(t.s, slot, from)

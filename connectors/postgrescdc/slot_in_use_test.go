@@ -84,7 +84,7 @@ func TestSlotThatIsBeingCreated(t *testing.T) {
 	go func() {
 		repl, err := server.DialReplication(t.Context(), s)
 		if err == nil {
-			_, err = server.CreateSlot(t.Context(), s, repl, testLog(), s.Slot.Name, false)
+			_, err = server.CreateSlot(t.Context(), s, repl, nil, s.Slot.Name, false)
 			server.CloseConn(repl)
 		}
 		made <- err

@@ -4,10 +4,10 @@ package postgrescdc
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
 )
@@ -63,9 +63,9 @@ func TestEndangeredSlotIsLogged(t *testing.T) {
 		w.exec("CREATE TABLE IF NOT EXISTS other (a int); INSERT INTO other VALUES (1)")
 		w.exec("SELECT pg_switch_wal()")
 	}
-	for _, c := range []struct{ status, level, text string }{
-		{"extended", "WARN", "replication slot retains more WAL than max_wal_size"},
-		{"lost", "ERROR", "replication slot is lost"},
+	for _, c := range []struct{ status, kind string }{
+		{"extended", "slot_retains_wal"},
+		{"lost", "slot_lost"},
 	} {
 		w.eventually("the slot is "+c.status, func() bool {
 			if status, _ := metric(r, "slot_wal_status"); status >= server.SlotStatusNumbers[c.status] {
@@ -77,20 +77,20 @@ func TestEndangeredSlotIsLogged(t *testing.T) {
 			}
 			return false
 		})
-		want := "level=" + c.level
-		if at := strings.Index(log.text(), c.text); at < 0 || !strings.Contains(log.text()[:at], want) || !strings.Contains(log.text(), "wal_status="+c.status) {
-			t.Errorf("the log does not say that the slot is %s:\n%s", c.status, log.text())
+		if !w.warns(c.kind) {
+			t.Errorf("no warning says that the slot is %s: %v", c.status, w.warnings.List())
 		}
 	}
-	if n := strings.Count(log.text(), "retains more WAL than max_wal_size"); n != 1 {
-		t.Errorf("the log has it %d times", n)
+	if n := strings.Count(log.text(), "which can fill the server's disk"); n != 1 || w.warns("slot_retains_wal") {
+		t.Errorf("the log has it %d times, and the warnings are %v", n, w.warnings.List())
 	}
-	log = w.logged()
-	alone := server.SlotWatch{Settings: r.task.s, Log: w.log, Latest: &atomic.Pointer[server.SlotStatus]{}}
-	alone.LogStatus(&server.SlotState{Status: server.SlotUnreserved})
-	alone.LogStatus(&server.SlotState{Status: server.SlotUnreserved})
-	if n := strings.Count(log.text(), "will be lost at the next checkpoint"); n != 1 || !strings.Contains(log.text(), "max_slot_wal_keep_size = -1") {
-		t.Errorf("the log says %d times that the slot is unreserved:\n%s", n, log.text())
+	alone := server.SlotWatch{Settings: r.task.s, Warnings: connect.NewWarnings(testLog())}
+	alone.WarnOfStatus(&server.SlotState{Status: server.SlotUnreserved, Restart: 1, End: 3<<30 + 1})
+	if all := alone.Warnings.List(); len(all) != 1 || !strings.Contains(all[0].Message, "max_slot_wal_keep_size = '7GB'") {
+		t.Errorf("the warnings of an unreserved slot are %v", all)
+	}
+	if alone.WarnOfStatus(&server.SlotState{Status: server.SlotReserved}); len(alone.Warnings.List()) > 0 {
+		t.Error("the warning outlasts its cause")
 	}
 	if err := r.pollUntilError(); !strings.Contains(err.Error(), "is lost (lost") {
 		t.Errorf("Poll ends with %v", err)
@@ -113,9 +113,9 @@ func TestWaitsForTheSlot(t *testing.T) {
 	defer second.stop()
 	waiting := func() bool { v, _ := metric(second, "slot_wait_seconds"); return v > 0 }
 	w.eventually("the second waits", func() bool {
-		return waiting() && strings.Contains(log.text(), "another connection uses the replication slot")
+		return waiting() && w.warns("slot_in_use") && strings.Contains(log.text(), "another connection uses the replication slot")
 	})
-	for _, want := range []string{"process " + pid + ", application 'connectd srv stream', from 127.0.0.1:", "another task with the same topic.prefix", "pause="} {
+	for _, want := range []string{"process " + pid + ", application 'connectd srv stream', from 127.0.0.1:", "another task with the same topic.prefix"} {
 		if !strings.Contains(log.text(), want) {
 			t.Errorf("the log lacks %q:\n%s", want, log.text())
 		}
@@ -127,7 +127,7 @@ func TestWaitsForTheSlot(t *testing.T) {
 	}
 	first.stop()
 	second.until(1)
-	if waiting() || !strings.Contains(log.text(), "replication slot is free") {
+	if waiting() || w.warns("slot_in_use") || !strings.Contains(log.text(), "replication slot is free") {
 		t.Errorf("the second still waits:\n%s", log.text())
 	}
 }

@@ -81,6 +81,7 @@ func (t *task) beginBlocking() bool {
 		return false
 	}
 	r := snapshot.NewBlockingRun(t.s, t.log, e.EnvelopeSchemas(), &t.metrics.snapshot, n.Requests[0], t.blocking.ready)
+	r.Warnings = t.warnings
 	select {
 	case t.blocking.requests <- r:
 		t.blocking.run = r

@@ -46,7 +46,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	if t.dryRun {
 		return t.beginSnapshot(ctx, repl, srv, t.tablesToRead(tables, nil), nil)
 	}
-	if err := server.EnableFailover(ctx, t.s, repl, t.log); err != nil {
+	if err := server.EnableFailover(ctx, t.s, repl, t.log, t.warnings); err != nil {
 		return nil, err
 	}
 	if stored == nil {
@@ -66,13 +66,13 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 		err = t.gap
 	}
 	if err != nil {
-		if !server.IsGap(err) || !t.wantsData(true) {
+		if err = t.confirmGap(ctx, err); !server.IsGap(err) || !t.wantsData(true) {
 			return nil, err
 		}
 		if t.stream != nil && t.s.Slot.LostDeletes {
 			return nil, err // some records of this task may not be committed yet
 		}
-		t.log.Warn("cannot continue from the stored offset; taking a new snapshot", "reason", err)
+		t.warnings.Add(warnGap, t.s.Slot.Name, "cannot continue from the stored offset; taking a new snapshot, which has the present rows but not each change in between: "+server.GapReason(err), 1)
 		t.warnMissingDeletes("the stream could not continue")
 		return t.beginSnapshot(ctx, repl, srv, t.tablesToRead(tables, nil), nil)
 	}
@@ -124,7 +124,7 @@ func repairOffset(ctx context.Context, s *settings.Settings, repl *pgconn.PgConn
 // beginStream starts at the slot, which is created if there is none.
 func (t *task) beginStream(ctx context.Context, repl *pgconn.PgConn, srv server.Identity) (*startPoint, error) {
 	p := offset.Offset{System: srv.System, Timeline: srv.StreamTimeline()}
-	slot, err := server.AwaitSlot(ctx, t.s, repl, t.log)
+	slot, err := server.AwaitSlot(ctx, t.s, repl, t.warnings)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func (t *task) snapshotFailed(ctx context.Context, err error) error {
 	if t.retrySnapshotAt.IsZero() {
 		pause := t.catalogPauses.Next()
 		t.retrySnapshotAt = t.now().Add(pause)
-		t.log.Warn("snapshot interrupted; resuming with a new snapshot", "error", err, "pause", pause)
+		t.log.Info("snapshot interrupted; resuming with a new snapshot", "error", err, "pause", pause)
 		t.warnings.Add(snapshot.WarnInterrupted, "initial", snapshot.InterruptedText(err), 1)
 	}
 	if t.now().Before(t.retrySnapshotAt) {
@@ -221,6 +221,9 @@ func (t *task) snapshotFailed(ctx context.Context, err error) error {
 func (t *task) resumeSnapshot(ctx context.Context) error {
 	ctx, done := server.WithGrace(ctx)
 	defer done()
+	if err := t.confirm(ctx); err != nil {
+		return err
+	}
 	conn, err := t.openCatalog(ctx)
 	if err != nil {
 		return err
@@ -257,7 +260,7 @@ func (t *task) resumeSnapshot(ctx context.Context) error {
 // usableSlot returns the slot, nil if it does not exist. It drops a lost slot, which cannot be
 // read any more.
 func (t *task) usableSlot(ctx context.Context, repl *pgconn.PgConn) (*server.SlotState, error) {
-	slot, err := server.AwaitSlot(ctx, t.s, repl, t.log)
+	slot, err := server.AwaitSlot(ctx, t.s, repl, t.warnings)
 	if err != nil || slot == nil {
 		return nil, err
 	}
@@ -267,7 +270,7 @@ func (t *task) usableSlot(ctx context.Context, repl *pgconn.PgConn) (*server.Slo
 	if !slot.Lost() {
 		return slot, nil
 	}
-	t.log.Warn("replication slot is lost; dropping and recreating it", "slot", t.s.Slot.Name)
+	t.log.Info("replication slot is lost; dropping and recreating it", "slot", t.s.Slot.Name)
 	return nil, server.DropSlot(ctx, repl, t.s.Slot.Name)
 }
 

@@ -68,6 +68,10 @@ type task struct {
 	signals       signals.Queue
 	publisher     server.Publisher
 	identity      string // connect.SourceTaskContext.Identity
+	// owner is connect.SourceTaskContext.Confirm; it may be nil.
+	owner func(context.Context) error
+	// setup has the findings of preflight that are up as warnings.
+	setup setupWarnings
 	// worker holds the client properties of the worker's own cluster.
 	worker map[string]string
 	// atLeastOnce means that records are written without transactions. committedEnd is then the End of the latest
@@ -122,7 +126,7 @@ func (t *task) Start(ctx context.Context, c connect.SourceTaskContext) error {
 	}
 	s.Format.NullSettings = settings.NullSettings(c.Config.Raw(), c.Converters)
 	t.s, t.log, t.worker, t.warnings = s, c.Log, c.Kafka, c.Warnings
-	t.keys, t.atLeastOnce, t.identity = c.KeyConverter, c.AtLeastOnce, c.Identity
+	t.keys, t.atLeastOnce, t.identity, t.owner = c.KeyConverter, c.AtLeastOnce, c.Identity, c.Confirm
 	if t.dryRun = c.DryRun; t.dryRun {
 		s.ForDryRun()
 		t.worker = nil
@@ -256,7 +260,7 @@ func (t *task) launch(ctx context.Context, repl *pgconn.PgConn, start *startPoin
 	e.Start(start.offset)
 	t.reported = start.offset.End
 	if t.stream == nil { // Metrics and Commit use it concurrently, so it is never replaced
-		t.stream = &stream.Reader{Settings: t.s, Log: t.log, Queue: t.queue, Progress: &t.metrics.stream, Identity: t.identity}
+		t.stream = &stream.Reader{Settings: t.s, Log: t.log, Warnings: t.warnings, Queue: t.queue, Progress: &t.metrics.stream, Identity: t.identity, Confirm: t.confirm}
 	}
 	t.stream.Next, t.stream.Check, t.stream.CheckStarted = start.offset.End, t.checkSession(start.offset), t.checkSlotInUse
 	t.stream.Acknowledge(start.offset.End)
@@ -288,7 +292,7 @@ func (t *task) watch(ctx context.Context) {
 	if every == 0 {
 		every = server.WatchInterval
 	}
-	w := server.SlotWatch{Settings: t.s, Log: t.log, Latest: &t.metrics.slot, Interval: every, Promoted: t.stream.Promoted, Warnings: t.publisher.Warnings}
+	w := server.SlotWatch{Settings: t.s, Inspect: t.checkSetup, Latest: &t.metrics.slot, Interval: every, Promoted: t.stream.Promoted, Warnings: t.publisher.Warnings}
 	w.Run(ctx)
 }
 
@@ -336,7 +340,7 @@ func (t *task) checkSession(first offset.Offset) func(ctx context.Context, conn 
 // logTimeline logs that an offset is now on another timeline.
 func (t *task) logTimeline(was int64, p *offset.Offset) {
 	if was != 0 && p.Timeline != 0 && was != p.Timeline {
-		t.log.Warn("server was promoted or restored to another timeline, which contains everything up to the position", "from", was, "to", p.Timeline, "position", p.End.String())
+		t.log.Info("server was promoted or restored to another timeline, which contains everything up to the position", "from", was, "to", p.Timeline, "position", p.End.String())
 	}
 }
 

@@ -40,6 +40,8 @@ type world struct {
 	atLeastOnce bool
 	// identity is that of the task.
 	identity string
+	// confirm says whether the task is still its worker's.
+	confirm func(context.Context) error
 	// warnings are those of the latest task.
 	warnings *connect.Warnings
 }
@@ -138,7 +140,7 @@ func (w *world) taskContext() connect.SourceTaskContext {
 	}
 	w.warnings = connect.NewWarnings(log)
 	return connect.SourceTaskContext{
-		Connector: "test", Config: w.config(), Log: log, Kafka: w.kafka, KeyConverter: w.keys, Warnings: w.warnings, AtLeastOnce: w.atLeastOnce, Identity: w.identity,
+		Connector: "test", Config: w.config(), Log: log, Kafka: w.kafka, KeyConverter: w.keys, Warnings: w.warnings, AtLeastOnce: w.atLeastOnce, Identity: w.identity, Confirm: w.confirm,
 		Offsets: func(context.Context, []connect.Value) ([]connect.Value, error) {
 			return []connect.Value{w.stored}, nil
 		},

@@ -335,7 +335,7 @@ func runID(now time.Time) string {
 func NewEmitter(s *settings.Settings, c connect.SourceTaskContext, catalog *types.Catalog, open func(ctx context.Context) (*pgx.Conn, error)) *Emitter {
 	sc := newSchemas(contentSchema(s.Format.Binary))
 	e := &Emitter{s: s, log: c.Log, schemas: sc, partition: offset.Partition(s.Topics.Prefix), Now: time.Now}
-	e.reselect, e.NewID = newReselector(s, c.Log), randomUUID
+	e.reselect, e.NewID = newReselector(s), randomUUID
 	e.Relations = table.NewRelations(table.NewPlanner(s, sc.EnvelopeSchemas, catalog), open, c.Warnings)
 	e.sourceTemplate = make([]connect.Value, len(sc.Source.Fields()))
 	e.sourceTemplate[0] = connect.String(settings.Version)

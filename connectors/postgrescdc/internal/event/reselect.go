@@ -5,7 +5,6 @@ package event
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -23,7 +22,6 @@ import (
 // change. Only Poll may use it.
 type reselector struct {
 	rules   *settings.ReselectRules
-	log     *slog.Logger
 	session server.Session
 	pauses  backoff.Retries
 
@@ -50,16 +48,18 @@ const (
 	// maxIncompleteRows limits the incomplete rows of a batch, because their values do not count
 	// towards the size limit of the batch.
 	maxIncompleteRows = 512
+	// warnReselect is the kind of the warning that records were written without the values.
+	warnReselect = "reselect_failed"
 	// reselectGrace is how long a query may continue when Poll should return.
 	reselectGrace = 4 * time.Second
 )
 
-func newReselector(s *settings.Settings, log *slog.Logger) *reselector {
+func newReselector(s *settings.Settings) *reselector {
 	if s.Reselect == nil {
 		return nil
 	}
 	return &reselector{
-		rules: s.Reselect, log: log, session: server.Session{Settings: s, Role: server.RoleReselect},
+		rules: s.Reselect, session: server.Session{Settings: s, Role: server.RoleReselect},
 		pauses: backoff.Retries{Policy: backoff.Policy{Initial: 50 * time.Millisecond, Max: time.Second}},
 	}
 }
@@ -133,7 +133,7 @@ func (q *reselector) wants(c *table.Column, now pgoutput.Column) bool {
 }
 
 // ReselectColumns re-selects the missing values of all incomplete rows of the batch. If that fails, the
-// rows stay as they are and a warning is logged, or with reselect.error.handling.mode=fail an error is
+// rows stay as they are and there is a warning, or with reselect.error.handling.mode=fail an error is
 // returned. The error is final, because the records are already in the batch.
 func (e *Emitter) ReselectColumns(ctx context.Context) error {
 	q := e.reselect
@@ -172,12 +172,13 @@ func (e *Emitter) completeTable(ctx context.Context, t *table.Plan) error {
 	case err != nil && q.rules.Fail: // not wrapped, because a context error would count as an interruption
 		return fmt.Errorf("re-select columns of %s: %v", t.Name, server.RedactValues(err))
 	case err != nil:
-		q.log.Warn("cannot re-select columns", "table", t.Name, "rows", lost, "error", server.RedactValues(err))
+		e.Relations.Warnings.Add(warnReselect, t.Name, fmt.Sprintf("cannot re-select columns of %s; its records keep placeholders or nulls: %v", t.Name, server.RedactValues(err)), int64(lost))
 	case lost > 0 && q.rules.Fail:
 		return fmt.Errorf("re-select columns of %s: the row with key %s no longer exists; "+
 			"set reselect.error.handling.mode=warn to keep the values that the server sent", t.Name, first)
 	case lost > 0:
-		q.log.Warn("rows were deleted before their columns could be re-selected", "table", t.Name, "rows", lost)
+		e.Relations.Warnings.Note("reselect_row_gone", t.Name, "rows of "+t.Name+" were deleted before their columns could be re-selected; "+
+			"their records keep placeholders or nulls. With REPLICA IDENTITY FULL the stream has all values")
 	}
 	return nil
 }

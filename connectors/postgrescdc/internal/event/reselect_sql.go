@@ -156,7 +156,7 @@ func (o *reselectQuery) setColumn(e *Emitter, rows []int, c int, data []byte) bo
 		v, err = e.unfit(o.t, c, err)
 	}
 	if err != nil {
-		o.q.log.Warn("cannot decode re-selected value", "table", o.t.Name, "error", err)
+		e.Relations.Warnings.Add(warnReselect, o.t.Name, "cannot decode a re-selected value of "+o.t.Name+"; the record keeps its placeholder or null: "+reason(err), int64(len(rows)))
 		return false
 	}
 	if plan.Mask != nil {

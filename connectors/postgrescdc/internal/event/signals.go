@@ -3,6 +3,8 @@
 package event
 
 import (
+	"fmt"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 )
@@ -13,17 +15,17 @@ func (e *Emitter) handleSignalRow(what offset.Change, ev *rowEvent) {
 		return
 	}
 	if len(ev.after) < 3 {
-		e.log.Warn("signal ignored: the signal table must have the columns id, type and data")
+		e.Relations.Warnings.Note(offset.WarnIgnored, "source", "signal ignored: the signal table must have the columns id, type and data")
 		return
 	}
 	e.HandleSignal("source", connect.Signal{ID: string(ev.after[0].Data), Type: string(ev.after[1].Data), Data: string(ev.after[2].Data)})
 }
 
-// HandleSignal applies a signal to the offset. Invalid signals are logged and ignored.
+// HandleSignal applies a signal to the offset. Invalid signals are ignored with a warning.
 func (e *Emitter) HandleSignal(channel string, s connect.Signal) {
 	next, message, err := e.Offset.Apply(s)
 	if err != nil {
-		e.log.Warn("signal ignored", "id", s.ID, "channel", channel, "error", err)
+		e.Relations.Warnings.Note(offset.WarnIgnored, channel, fmt.Sprintf("signal ignored: id %q: %v", s.ID, err))
 		return
 	}
 	if message != "" {

@@ -40,6 +40,9 @@ const (
 	executeBlocking    = "blocking"
 )
 
+// WarnIgnored is the kind of the warning that a signal was invalid. Its subject is the channel.
+const WarnIgnored = "signal_ignored"
+
 // MaxSignalBytes limits the data of a signal. Requests become part of the offset, which must fit into a
 // record.
 const MaxSignalBytes = 64 << 10

@@ -53,7 +53,7 @@ func (p *inspection) checkFieldNames(t *tableFacts) {
 // clash adds a finding that is fatal for a new connector only: a resumed one has already written
 // such records.
 func (p *inspection) clash(what, why, sql string) {
-	p.findings = append(p.findings, Finding{What: what, Why: why, SQL: sql, Fatal: !p.resumes()})
+	p.findings = append(p.findings, Finding{What: what, Why: why, SQL: sql, Fatal: !p.resumes(), Kind: warnNames})
 }
 
 // checkColumns finds masks without the expected effect, and generated columns that are not streamed.
@@ -61,7 +61,8 @@ func (p *inspection) checkColumns() {
 	for i := range p.s.Columns.Masks {
 		p.checkMask(&p.s.Columns.Masks[i])
 	}
-	p.checkGenerated()
+	p.checkHidden("column.exclude.list", p.s.Filter.ColumnOut, false)
+	p.as(warnGenerated, p.checkGenerated)
 }
 
 // checkGenerated finds generated columns that snapshots contain and the stream does not.
@@ -94,7 +95,6 @@ func (p *inspection) publishes(t *tableFacts, c columnFacts) bool {
 }
 
 func (p *inspection) checkMask(rule *settings.ColumnRule) {
-	matches := 0
 	var keys, types []string
 	p.captured(func(t *tableFacts) {
 		key := p.s.Filter.KeyColumns(t.Schema, t.Name, t.columnNames())
@@ -106,7 +106,6 @@ func (p *inspection) checkMask(rule *settings.ColumnRule) {
 			if !rule.Columns.Match(name) {
 				continue
 			}
-			matches++
 			if slices.Contains(key, c.Name) {
 				keys = append(keys, name)
 			}
@@ -116,13 +115,11 @@ func (p *inspection) checkMask(rule *settings.ColumnRule) {
 		}
 	})
 	setting := settings.HideSalt(rule.Key)
-	if matches == 0 {
-		p.warn(setting+" matches no column of a captured table", "the rule has no effect", "")
-	}
+	p.checkHidden(setting, rule.Columns, true)
 	if len(keys) > 0 {
-		p.warn(setting+" matches key columns: "+server.Listed(keys), "record keys are never masked: what is hidden in the value can be read in the key", "")
+		p.alert(warnExposed, setting+" matches key columns: "+server.Listed(keys), "record keys are never masked: what is hidden in the value can be read in the key", "")
 	}
 	if len(types) > 0 {
-		p.warn(setting+" matches columns of types that cannot be masked: "+server.Listed(types), "their values are written unmasked; exclude them with column.exclude.list", "")
+		p.alert(warnExposed, setting+" matches columns of types that cannot be masked: "+server.Listed(types), "their values are written unmasked; exclude them with column.exclude.list", "")
 	}
 }

@@ -104,7 +104,10 @@ func (p *inspection) probe() connect.ConfigErrors {
 // message of its own, it is the same.
 func connectText(s *settings.Settings, err error) string {
 	var pg *pgconn.PgError
+	var pooler *server.PoolerError
 	switch {
+	case errors.As(err, &pooler):
+		return pooler.Error()
 	case errors.As(err, &pg):
 		return pg.Severity + ": " + pg.Message
 	case errors.Is(err, syscall.ECONNREFUSED):

@@ -39,7 +39,9 @@ type serverFacts struct {
 	StandbyWait      string // synchronized_standby_slots, from version 17 on
 	InactiveStandbys string // the slots among them that no standby uses
 	IdleLimit        int64  // idle_replication_slot_timeout in seconds, from version 18 on; 0 for none
-	ConnLimit        int    // the connection limit of the user, -1 for none
+	// Plugins is output_plugin_libraries; nil if the server does not have the setting, or the user may not read it.
+	Plugins   *string
+	ConnLimit int // the connection limit of the user, -1 for none
 	// LocksEach (max_locks_per_transaction) times LockHolders is the minimum number of table and
 	// index locks that the server's lock table can hold.
 	LocksEach, LockHolders int
@@ -57,6 +59,7 @@ const serverSQL = `SELECT current_setting('server_version_num')::int AS version,
  EXISTS (SELECT FROM pg_catalog.pg_roles m WHERE m.rolname = 'rds_replication') AS managed, pg_catalog.pg_backend_pid()::bigint AS pid,
  current_setting('hot_standby_feedback')::bool AS feedback, coalesce(current_setting('synchronized_standby_slots', true), '') AS standby_wait,
  coalesce((SELECT setting::bigint FROM pg_catalog.pg_settings WHERE name = 'idle_replication_slot_timeout'), 0) AS idle_limit, r.rolconnlimit AS conn_limit, (` + server.InactiveStandbysSQL + `) AS inactive_standbys,
+ (SELECT setting FROM pg_catalog.pg_settings WHERE name = 'output_plugin_libraries') AS plugins,
  current_setting('max_locks_per_transaction')::int AS locks_each, current_setting('max_connections')::int + current_setting('max_prepared_transactions')::int AS lock_holders
  FROM pg_catalog.pg_roles r WHERE r.rolname = current_user`
 
@@ -94,8 +97,8 @@ func inspect(ctx context.Context, conn *pgx.Conn, s *settings.Settings) (*inspec
 		return nil, server.Wrap("inspect publication", err)
 	}
 	if p.pooled(conn) {
-		p.warn("there is a connection pooler between the connector and the server",
-			"the session runs in another backend process than the one announced when connecting: exported snapshots and replication need a direct connection; point database.hostname and database.port at the server itself", "")
+		p.findings = append(p.findings, Finding{Note: true, What: "there is a connection pooler between the connector and the server",
+			Why: "it must pass replication connections, and give each client a session of its own. If it does not, " + server.PoolerAdvice})
 	}
 	if err := p.loadTables(ctx, conn); err != nil {
 		return nil, server.Wrap("inspect tables", err)

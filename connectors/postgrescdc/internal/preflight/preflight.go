@@ -24,6 +24,8 @@ type Finding struct {
 	Temporary bool
 	// Note means that nothing is wrong.
 	Note bool
+	// Kind is that of the warning that a task has for as long as the finding holds; empty if it only logs it at its start.
+	Kind string
 	// Missing is the kind of the task's warning while some changes are not streamed because of this;
 	// empty if none are missing.
 	Missing string
@@ -57,7 +59,7 @@ func Check(ctx context.Context, conn *pgx.Conn, s *settings.Settings) ([]Finding
 
 // check runs the checks that need no further queries.
 func (p *inspection) check() {
-	p.checkServer()
+	p.as(warnServer, p.checkServer)
 	if p.server.Version < oldestServer {
 		return
 	}
@@ -67,12 +69,12 @@ func (p *inspection) check() {
 	p.checkPrivileges()
 	p.checkCaptured()
 	p.checkPublication()
-	p.checkPublishedParts()
+	p.as(warnPublication, p.checkPublishedParts)
 	p.checkIdentities()
 	p.checkGeneratedIdentities()
-	p.checkKeySetting()
+	p.as(warnKeys, p.checkKeySetting)
 	p.checkGeneratedKeys()
-	p.checkListedKeys()
+	p.as(warnKeys, p.checkListedKeys)
 	p.checkNames()
 	p.checkColumns()
 }

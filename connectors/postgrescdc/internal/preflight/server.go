@@ -3,6 +3,7 @@
 package preflight
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,16 +27,7 @@ func (p *inspection) checkServer() {
 		p.fatal("the server is version "+f.Release, "pgoutput needs PostgreSQL 10 or later", "")
 		return
 	}
-	if !f.decodes() {
-		why := "the WAL does not contain what logical decoding needs." + needsRestart
-		if f.Managed {
-			why += " On Amazon RDS set rds.logical_replication=1 in the parameter group instead."
-		}
-		if f.Standby && f.EffectiveWAL != "" {
-			why = "a standby can decode changes only if its primary has wal_level=logical or a logical replication slot. Create a slot there, or set wal_level there." + needsRestart
-		}
-		p.fatal("wal_level is "+f.WALLevel, why, "ALTER SYSTEM SET wal_level = logical;")
-	}
+	p.checkDecoding()
 	if f.Standby && f.Version < 160000 {
 		p.fatal("the server is a standby of version "+f.Release, "logical decoding on a standby needs PostgreSQL 16 or later; connect to the primary", "")
 	}
@@ -54,6 +46,53 @@ func (p *inspection) checkServer() {
 		p.warn(fmt.Sprintf("wal_sender_timeout is %v, but status.update.interval.ms is %v", time.Duration(f.Timeout)*time.Millisecond, p.s.Slot.StatusInterval),
 			"the server may close the connection before it receives a status update", "ALTER ROLE "+settings.QuoteIdent(f.User)+" SET wal_sender_timeout = '"+fmt.Sprint(max(60000, 3*status))+"ms';")
 	}
+}
+
+// checkDecoding checks that the server can decode its WAL with pgoutput, and will continue to.
+func (p *inspection) checkDecoding() {
+	const logical = "ALTER SYSTEM SET wal_level = logical;"
+	f := &p.server
+	switch {
+	case !f.decodes():
+		why := "the WAL does not contain what logical decoding needs." + needsRestart
+		if f.Managed {
+			why += " On Amazon RDS set rds.logical_replication=1 in the parameter group instead."
+		}
+		if f.Standby && f.EffectiveWAL != "" {
+			why = "a standby can decode changes reliably only if its primary has wal_level=logical. Run the SQL there and here." + needsRestart
+		}
+		if p.slot != nil && p.slot.Lost() {
+			why = fmt.Sprintf("the replication slot %s is lost (%s): %s. A new snapshot is needed, see slot.lost.policy. Moreover, %s", p.s.Slot.Name, p.slot.State(), p.slot.Reason(), why)
+		}
+		p.fatal("wal_level is "+f.WALLevel, why, logical)
+	case f.Standby && f.WALLevel != "logical":
+		p.warn("the server is a standby with wal_level="+f.WALLevel, "unless its primary has wal_level=logical, it can decode changes only while the primary has a logical slot: "+
+			"dropping the last one there invalidates the connector's slot. Run the SQL there and here."+needsRestart, logical)
+	}
+	if f.Plugins == nil {
+		return
+	}
+	if names := listedNames(*f.Plugins); !slices.Contains(names, "pgoutput") {
+		p.fatal("output_plugin_libraries does not list pgoutput", "the server refuses to decode with it, also for an existing slot, which keeps its changes meanwhile",
+			"ALTER SYSTEM SET output_plugin_libraries = "+literals(append(names, "pgoutput"))+";\nSELECT pg_reload_conf();")
+	}
+}
+
+// listedNames returns the elements of a server setting that is a list.
+func listedNames(setting string) []string {
+	names := strings.Split(setting, ",")
+	for i, name := range names {
+		names[i] = strings.Trim(name, ` "`)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+func literals(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = settings.QuoteLiteral(name)
+	}
+	return cmp.Or(strings.Join(quoted, ", "), "''")
 }
 
 // decodes reports whether the WAL supports logical decoding, or will as soon as there is a logical
@@ -113,10 +152,10 @@ func (p *inspection) checkSlot() {
 			kind += " with the plugin " + p.slot.Plugin
 		}
 		p.fatal("the replication slot "+name+" is a "+kind,
-			"the connector needs a logical slot with the plugin pgoutput. Dropping this one discards changes that its consumer has not read yet: consider another slot.name", drop)
+			"the connector needs a logical slot with the plugin pgoutput. Dropping this one discards changes that its consumer has not read yet: set another slot.name", "")
 	case p.slot.Database != p.s.Server.Database:
 		p.fatal(fmt.Sprintf("the replication slot %s belongs to the database %s", name, p.slot.Database),
-			"a slot can only be read from its own database. Dropping it discards changes that its consumer has not read yet: consider another slot.name", drop)
+			"a slot can only be read from its own database. Dropping it discards changes that its consumer has not read yet: set another slot.name", "")
 	case p.start != nil && (p.slot.Lost() || p.slot.Active):
 		// The task handles these itself: a lost slot depends on the offset, and it waits for one in use.
 	case p.slot.Lost():
@@ -126,7 +165,7 @@ func (p *inspection) checkSlot() {
 			SQL:  drop, Fatal: p.s.Slot.LostPolicy == "fail",
 		})
 	case p.slot.Status == "unreserved":
-		p.warn("the replication slot "+name+" will be lost at the next checkpoint", "it retains more WAL than max_slot_wal_keep_size allows: start the connector, or raise the limit", server.UnlimitedWALSQL)
+		p.warn("the replication slot "+name+" will be lost at the next checkpoint", "it retains more WAL than max_slot_wal_keep_size allows: start the connector, or raise the limit if the disk has room", p.slot.MoreWALSQL())
 	case p.slot.Active:
 		p.warn(fmt.Sprintf("the replication slot %s is in use by process %d", name, p.slot.PID),
 			"a slot can have only one consumer. This is expected while the connector runs; two connectors need two slots", fmt.Sprintf("SELECT pg_terminate_backend(%d);", p.slot.PID))
@@ -147,15 +186,16 @@ func (p *inspection) checkFailover() {
 	switch {
 	case !p.s.Slot.Failover:
 	case f.Version < 10000*server.FailoverSince:
-		p.warn("slot.failover is set, but the server is version "+f.Release, "failover slots need PostgreSQL 17 or later; the setting has no effect", "")
+		p.alert(warnServer, "slot.failover is set, but the server is version "+f.Release, "failover slots need PostgreSQL 17 or later; the setting has no effect", "")
 	case f.Standby:
-		p.warn("slot.failover is set, but the server is a standby", "only slots on the primary can be synchronized to standbys; the setting has no effect", "")
+		p.alert(warnServer, "slot.failover is set, but the server is a standby", "only slots on the primary can be synchronized to standbys; the setting has no effect", "")
 	case f.StandbyWait == "":
-		p.warn("slot.failover is set, but synchronized_standby_slots is empty", "the connector may read changes that no standby has received yet; after a failover, they would be in Kafka but not in the database. List the physical slots of the standbys there", "")
+		p.alert(warnServer, "slot.failover is set, but synchronized_standby_slots is empty", "the connector may read changes that no standby has received yet; after a failover, they would be in Kafka but not in the database. List the physical slots of the standbys there", "")
 	}
 	if f.InactiveStandbys != "" && !f.Standby && (p.s.Slot.Failover || p.slot != nil && p.slot.Failover) {
+		others := slices.DeleteFunc(listedNames(f.StandbyWait), func(name string) bool { return slices.Contains(listedNames(f.InactiveStandbys), name) })
 		p.warn("synchronized_standby_slots lists replication slots that no standby uses: "+f.InactiveStandbys, server.InactiveStandbysWhy+"; "+server.InactiveStandbysFix,
-			"ALTER SYSTEM RESET synchronized_standby_slots;\nSELECT pg_reload_conf();")
+			"ALTER SYSTEM SET synchronized_standby_slots = "+literals(others)+";\nSELECT pg_reload_conf();")
 	}
 	if f.IdleLimit > 0 && !f.Standby {
 		p.warn(fmt.Sprintf("idle_replication_slot_timeout is %v", time.Duration(f.IdleLimit)*time.Second), "the replication slot is invalidated if the connector is stopped for longer",
@@ -167,7 +207,7 @@ func (p *inspection) checkRoom() {
 	f := &p.server
 	if f.Slots >= f.MaxSlots {
 		p.temporary(fmt.Sprintf("all %d replication slots are in use", f.MaxSlots),
-			"the slot "+p.s.Slot.Name+" cannot be created. Drop an unused one, or raise max_replication_slots."+needsRestart, fmt.Sprintf("ALTER SYSTEM SET max_replication_slots = %d;", f.Slots+4))
+			"the slot "+p.s.Slot.Name+" cannot be created. Raise max_replication_slots, or drop a slot whose consumer is gone for good."+needsRestart, fmt.Sprintf("ALTER SYSTEM SET max_replication_slots = %d;", f.Slots+4))
 	}
 	if f.Senders >= f.MaxSenders {
 		p.temporary(fmt.Sprintf("all %d replication connections are in use", f.MaxSenders),

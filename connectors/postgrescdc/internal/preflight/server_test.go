@@ -210,7 +210,7 @@ func TestPoolerIsFound(t *testing.T) {
 		t.Errorf("unexpected finding %+v", f)
 	}
 	f := matching(findings, "cannot open a replication connection")
-	if f == nil || !f.Fatal || !strings.HasPrefix(f.Why, "FATAL: unsupported startup parameter: replication. ") {
+	if f == nil || !f.Fatal || !strings.HasPrefix(f.Why, "FATAL: unsupported startup parameter: replication; "+server.PoolerAdvice) {
 		t.Errorf("unexpected finding %+v", f)
 	}
 }

@@ -29,7 +29,7 @@ func (p *inspection) checkSignalTable() {
 	i := slices.IndexFunc(p.tables, func(t *tableFacts) bool { return p.s.Filter.Signals(t.Schema, t.Name) })
 	if i < 0 {
 		schema, table, _ := strings.Cut(name, ".")
-		p.warn("the signal table "+name+" does not exist", "no signals can be received", "CREATE TABLE "+settings.TableName{Schema: schema, Table: table}.SQL()+" (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));")
+		p.alert(warnSignals, "the signal table "+name+" does not exist", "no signals can be received", "CREATE TABLE "+settings.TableName{Schema: schema, Table: table}.SQL()+" (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));")
 		return
 	}
 	columns := p.tables[i].columnNames()
@@ -41,7 +41,7 @@ func (p *inspection) checkSignalTable() {
 			}
 			add += " ADD COLUMN " + c + " text"
 		}
-		p.warn("the signal table "+name+" lacks the columns "+server.Listed(lacks), "signals in it are ignored", add+";")
+		p.alert(warnSignals, "the signal table "+name+" lacks the columns "+server.Listed(lacks), "signals in it are ignored", add+";")
 	}
 }
 
@@ -56,16 +56,16 @@ func (p *inspection) checkSignalFile() {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if dir := filepath.Dir(name); !isDir(dir) {
-			p.warn(what+" is in a directory that does not exist: "+dir, "no signals can be received", "")
+			p.alert(warnSignals, what+" is in a directory that does not exist: "+dir, "no signals can be received", "")
 		}
 	case err != nil:
-		p.warn(what+" cannot be read: "+err.Error(), "no signals can be received", "")
+		p.alert(warnSignals, what+" cannot be read: "+err.Error(), "no signals can be received", "")
 	case !info.Mode().IsRegular():
-		p.warn(what+" is not a regular file", "no signals can be received", "")
+		p.alert(warnSignals, what+" is not a regular file", "no signals can be received", "")
 	default:
 		f, err := os.Open(name)
 		if err != nil {
-			p.warn(what+" cannot be read: "+err.Error(), "no signals can be received", "")
+			p.alert(warnSignals, what+" cannot be read: "+err.Error(), "no signals can be received", "")
 			return
 		}
 		_ = f.Close() // nothing was written

@@ -75,9 +75,12 @@ func OpenSQL(ctx context.Context, s *settings.Settings, r Role) (*pgx.Conn, erro
 	}
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
-		return nil, fmt.Errorf("connect: %w", err)
+		return nil, fmt.Errorf("connect: %w", explainPooler(err))
 	}
-	if err := setUp(ctx, s, conn.PgConn()); err != nil {
+	if err = applyOptions(ctx, conn.PgConn(), &config.Config); err == nil {
+		err = setUp(ctx, s, conn.PgConn())
+	}
+	if err != nil {
 		CloseConn(conn.PgConn())
 		return nil, err
 	}

@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
 )
@@ -101,6 +101,15 @@ func IsGap(err error) bool {
 	return errors.As(err, &g)
 }
 
+// GapReason returns the text of a gap without its advice.
+func GapReason(err error) string {
+	var g *gapError
+	if errors.As(err, &g) {
+		return g.reason
+	}
+	return err.Error()
+}
+
 // CheckSlotOffset checks that the slot still has all changes after start. slot is nil if it does
 // not exist.
 func CheckSlotOffset(s *settings.Settings, slot *SlotState, start lsn) error {
@@ -113,7 +122,7 @@ func CheckSlotOffset(s *settings.Settings, slot *SlotState, start lsn) error {
 	case slot.Lost():
 		return Gap("check offset: the replication slot %q is lost (%s): %s", name, slot.State(), slot.Reason())
 	case start < lsn(slot.Confirmed):
-		return Gap("check offset: the replication slot %q is at %s, past the stored offset %s: it was advanced or recreated", name, lsn(slot.Confirmed), start)
+		return Gap("check offset: the replication slot %q is at %s, past the stored offset %s: it was advanced or recreated, or another consumer uses it, which needs a slot of its own", name, lsn(slot.Confirmed), start)
 	}
 	return CheckSlotUsable(s, slot)
 }
@@ -137,8 +146,8 @@ type CreatedSlot struct {
 
 // CreateSlot creates a slot and exports the snapshot of its consistent point. The snapshot can be
 // imported until the connection is used again. The server waits for all running transactions,
-// however long they take; the oldest are logged.
-func CreateSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, log *slog.Logger, name string, temporary bool) (CreatedSlot, error) {
+// however long they take; a warning names the oldest meanwhile.
+func CreateSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, warnings *connect.Warnings, name string, temporary bool) (CreatedSlot, error) {
 	if err := Run(ctx, conn, "SET statement_timeout = 0"); err != nil {
 		return CreatedSlot{}, fmt.Errorf("create replication slot: %w", err)
 	}
@@ -147,16 +156,16 @@ func CreateSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, 
 		return CreatedSlot{}, fmt.Errorf("create replication slot: %w", err)
 	}
 	waiting, cancel := context.WithCancel(ctx)
-	logged := make(chan struct{})
+	warned := make(chan struct{})
 	go func() {
-		defer close(logged)
-		logBlockers(waiting, s, log)
+		defer close(warned)
+		warnOfBlockers(waiting, s, warnings)
 	}()
 	r, err := pglogrepl.ParseCreateReplicationSlot(conn.Exec(ctx, CreateStatement(name, temporary, failover)))
 	cancel()
-	<-logged
+	<-warned
 	if err != nil {
-		return CreatedSlot{}, fmt.Errorf("create replication slot %q: %w", name, err)
+		return CreatedSlot{}, fmt.Errorf("create replication slot %q: %w", name, WithHint(err))
 	}
 	point, err := pglogrepl.ParseLSN(r.ConsistentPoint)
 	if err != nil {
@@ -178,23 +187,34 @@ func CreateStatement(name string, temporary, failover bool) string {
 	return sql + " EXPORT_SNAPSHOT"
 }
 
-// blockersInterval is the interval at which transactions that delay the creation of a slot are
-// logged.
+// blockersInterval is the interval at which transactions that delay the creation of a slot are looked up.
 const blockersInterval = 5 * time.Second
 
-// logBlockers logs the oldest running transactions until ctx ends.
-func logBlockers(ctx context.Context, s *settings.Settings, log *slog.Logger) {
+// WarnCreation is the kind of the warning that the creation of a slot is delayed.
+const WarnCreation = "slot_creation_waits"
+
+// warnOfBlockers warns of the oldest running transactions until ctx ends.
+func warnOfBlockers(ctx context.Context, s *settings.Settings, warnings *connect.Warnings) {
+	defer warnings.Clear(WarnCreation, s.Slot.Name)
 	for backoff.Wait(ctx, blockersInterval) {
 		text, err := blockers(ctx, s)
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
-			log.Warn("creating the replication slot takes long; cannot list the transactions it waits for", "error", err)
-			continue
+			text = "they cannot be listed: " + err.Error()
 		}
-		log.Warn("creating the replication slot waits for running transactions to end", "transactions", text)
+		warnings.Set(WarnCreation, s.Slot.Name, "creating the replication slot waits for running transactions to end, and nothing is read until then: "+text)
 	}
+}
+
+// WithHint adds the server's hint to an error, if it has one.
+func WithHint(err error) error {
+	var answer *pgconn.PgError
+	if errors.As(err, &answer) && answer.Hint != "" {
+		return fmt.Errorf("%w; hint of the server: %s", err, answer.Hint)
+	}
+	return err
 }
 
 func blockers(ctx context.Context, s *settings.Settings) (string, error) {
@@ -203,9 +223,9 @@ func blockers(ctx context.Context, s *settings.Settings) (string, error) {
 		return "", err
 	}
 	defer CloseConn(conn.PgConn())
-	return Scalar(ctx, conn.PgConn(), `SELECT coalesce(string_agg(format('pid %s since %s (%s): %s', pid, xact_start, state, left(query, 80)), '; '), CASE WHEN pg_catalog.pg_is_in_recovery() THEN 'transactions of the primary, which logs them periodically; run SELECT pg_log_standby_snapshot() there to log them now' ELSE 'none visible' END)
- FROM (SELECT pid::text, xact_start, state, query FROM pg_catalog.pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
- UNION ALL SELECT 'none', prepared, 'prepared', format('end it with COMMIT PREPARED %L or ROLLBACK PREPARED %L in database %s', gid, gid, database) FROM pg_catalog.pg_prepared_xacts
+	return Scalar(ctx, conn.PgConn(), `SELECT coalesce(string_agg(format('pid %s since %s (%s): %s', pid, date_trunc('second', xact_start), state, who), '; '), CASE WHEN pg_catalog.pg_is_in_recovery() THEN 'transactions of the primary, which logs them periodically; run SELECT pg_log_standby_snapshot() there to log them now' ELSE 'none visible' END)
+ FROM (SELECT pid::text, xact_start, state, format('user %s, application %L', usename, application_name) AS who FROM pg_catalog.pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
+ UNION ALL SELECT 'none', prepared, 'prepared', format('%L in database %s, which its transaction manager has to end', gid, database) FROM pg_catalog.pg_prepared_xacts
  ORDER BY xact_start LIMIT 5) a`)
 }
 
@@ -215,9 +235,18 @@ func DialReplication(ctx context.Context, s *settings.Settings) (*pgconn.PgConn,
 	if err != nil {
 		return nil, err
 	}
-	conn, err := pgconn.ConnectConfig(ctx, &config.Config)
+	return ConnectReplication(ctx, &config.Config)
+}
+
+// ConnectReplication is DialReplication with a configuration from ReplicationConfig.
+func ConnectReplication(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
+	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
-		return nil, fmt.Errorf("connect for replication: %w", err)
+		return nil, fmt.Errorf("connect for replication: %w", explainPooler(err))
+	}
+	if err := applyOptions(ctx, conn, config); err != nil {
+		CloseConn(conn)
+		return nil, err
 	}
 	return conn, nil
 }

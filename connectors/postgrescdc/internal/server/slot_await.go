@@ -5,11 +5,11 @@ package server
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
 )
@@ -26,16 +26,14 @@ const createdPollInterval = 200 * time.Millisecond
 
 // AwaitSlot is FindSlot, but waits while another connection creates the slot. That costs no time: a
 // new slot would wait for the same transactions.
-func AwaitSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, log *slog.Logger) (*SlotState, error) {
-	for lastLog := (time.Time{}); ; {
+func AwaitSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, warnings *connect.Warnings) (*SlotState, error) {
+	defer warnings.Clear(WarnCreation, s.Slot.Name)
+	for {
 		slot, err := FindSlot(ctx, conn, s.Slot.Name)
 		if err != nil || slot == nil || !slot.BeingCreated() {
 			return slot, err
 		}
-		if time.Since(lastLog) >= BusyLogInterval {
-			lastLog = time.Now()
-			log.Warn("another connection is still creating the replication slot; waiting for it", "slot", s.Slot.Name, "holder", holder(s, slot))
-		}
+		warnings.Set(WarnCreation, s.Slot.Name, "another connection is still creating the replication slot; waiting for it: "+holder(s, slot))
 		if !backoff.Wait(ctx, createdPollInterval) {
 			return nil, ctx.Err()
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -75,9 +74,6 @@ func holder(s *settings.Settings, slot *SlotState) string {
 	}
 	return text
 }
-
-// BusyLogInterval is how often a wait for the same connection is logged.
-const BusyLogInterval = time.Minute
 
 // slotSQL returns the row of a slot, the end of the WAL, and the connection that uses the slot.
 const slotSQL = `SELECT to_json(s), CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn() ELSE pg_catalog.pg_current_wal_lsn() END,

@@ -9,11 +9,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
 // FailoverSince is the first major version with failover slots.
 const FailoverSince = 17
+
+const warnNoFailover = "slot_failover_not_enabled"
 
 // wantsFailover reports whether to create a slot with the failover option, which standbys do not
 // support.
@@ -27,7 +30,8 @@ func wantsFailover(ctx context.Context, s *settings.Settings, conn *pgconn.PgCon
 
 // EnableFailover sets the failover option on a slot that was created without it. It cannot be
 // changed while the slot is in use.
-func EnableFailover(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, log *slog.Logger) error {
+func EnableFailover(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, log *slog.Logger, warnings *connect.Warnings) error {
+	warnings.Clear(warnNoFailover, s.Slot.Name)
 	wanted, err := wantsFailover(ctx, s, conn)
 	if err != nil || !wanted {
 		return Wrap("check for recovery", err)
@@ -37,7 +41,8 @@ func EnableFailover(ctx context.Context, s *settings.Settings, conn *pgconn.PgCo
 		return err
 	}
 	if slot.Active {
-		log.Warn("cannot enable failover for the replication slot while it is in use; the next start tries again", "slot", s.Slot.Name, "holder", holder(s, slot))
+		warnings.Set(warnNoFailover, s.Slot.Name, "cannot enable failover for the replication slot while it is in use ("+holder(s, slot)+
+			"), so a failover would lose it; restart the task to try again")
 		return nil
 	}
 	if err := Run(ctx, conn, "ALTER_REPLICATION_SLOT "+settings.QuoteIdent(s.Slot.Name)+" (FAILOVER)"); err != nil {

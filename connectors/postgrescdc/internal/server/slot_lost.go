@@ -46,7 +46,7 @@ func (s *SlotState) Reason() string {
 	case LostRowsRemoved:
 		return "the primary has vacuumed catalog rows that the slot of this standby needs; set hot_standby_feedback=on on the standby and let it stream from a physical slot of the primary"
 	case LostWALLevel:
-		return "wal_level of the primary was temporarily below logical"
+		return "wal_level of the primary was temporarily below logical; from PostgreSQL 19 on that is also so when a primary with wal_level=replica drops its last logical slot"
 	case LostIdleTimeout:
 		return "it was inactive for longer than idle_replication_slot_timeout; set that to more than the longest downtime of the connector, or to 0 to disable it"
 	case "":

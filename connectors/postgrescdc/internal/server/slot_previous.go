@@ -39,7 +39,7 @@ const previousSQL = `SELECT s.active_pid, pg_catalog.pg_terminate_backend(s.acti
  AND l.classid::bigint << 32 | l.objid::bigint = %d)`
 
 // EndPreviousSession ends the session of a previous run of the task if err is that it uses the slot. Otherwise, and if that
-// fails, the task has to wait for the slot.
+// fails, the task has to wait for the slot, with a warning.
 func EndPreviousSession(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, identity string, err error, log *slog.Logger) {
 	var busy *BusyError
 	if identity == "" || !errors.As(err, &busy) {
@@ -48,8 +48,8 @@ func EndPreviousSession(ctx context.Context, s *settings.Settings, conn *pgconn.
 	rows, err := RowsOf(ctx, conn, fmt.Sprintf(previousSQL, settings.QuoteLiteral(s.Slot.Name), lockKey(identity)))
 	switch {
 	case err != nil:
-		log.Warn("cannot end the session of the worker that ran this task before; waiting for wal_sender_timeout", "slot", s.Slot.Name, "holder", busy.Holder, "error", err)
+		log.Info("cannot end the session of the worker that ran this task before; waiting for wal_sender_timeout", "slot", s.Slot.Name, "holder", busy.Holder, "error", err)
 	case len(rows) > 0:
-		log.Warn("ended the session of the worker that ran this task before, since it still used the replication slot", "slot", s.Slot.Name, "pid", rows[0].Text(0))
+		log.Info("ended the session of the worker that ran this task before, since it still used the replication slot", "slot", s.Slot.Name, "pid", rows[0].Text(0))
 	}
 }

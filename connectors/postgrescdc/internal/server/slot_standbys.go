@@ -39,7 +39,7 @@ func (w *SlotWatch) watchStandbys(ctx context.Context, conn *pgconn.PgConn, slot
 		return nil
 	}
 	if w.inactiveStandbys++; w.inactiveStandbys >= checksBeforeWarning {
-		w.Warnings.Add(kind, w.Settings.Slot.Name, "synchronized_standby_slots lists replication slots that no standby uses: "+names+"; "+InactiveStandbysWhy+"; "+InactiveStandbysFix, 1)
+		w.Warnings.Set(kind, w.Settings.Slot.Name, "synchronized_standby_slots lists replication slots that no standby uses: "+names+"; "+InactiveStandbysWhy+"; "+InactiveStandbysFix)
 	}
 	return nil
 }

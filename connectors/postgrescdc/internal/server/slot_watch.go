@@ -4,7 +4,8 @@ package server
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -35,17 +36,16 @@ type SlotStatus struct {
 // snapshot or waits for the slot.
 type SlotWatch struct {
 	Settings *settings.Settings
-	Log      *slog.Logger
 	// Latest receives the result of each check.
 	Latest   *atomic.Pointer[SlotStatus]
 	Interval time.Duration
 	Warnings *connect.Warnings
 	// Promoted is called when the server is not a standby, at each check.
 	Promoted func()
+	// Inspect is called at the end of each check, with its session.
+	Inspect func(ctx context.Context, conn *pgx.Conn) error
 
-	conn    *pgx.Conn
-	status  string // at the latest check
-	failing bool   // whether the latest check failed
+	conn *pgx.Conn
 	// inactiveStandbys counts successive checks that found a standby missing.
 	inactiveStandbys int
 	// walEnds are ends of the WAL and when they were observed, starting with the oldest that is not
@@ -68,11 +68,8 @@ func (w *SlotWatch) Run(ctx context.Context) {
 		}
 		if err != nil {
 			w.close()
-			if !w.failing {
-				w.Log.Warn("cannot check the replication slot; retrying", "slot", w.Settings.Slot.Name, "error", err)
-			}
 		}
-		w.failing = err != nil
+		w.Warnings.Check(WarnUnmonitored, w.Settings.Slot.Name, "cannot check the replication slot and the server; retrying", err)
 		if !backoff.Wait(ctx, w.Interval) {
 			return
 		}
@@ -99,12 +96,15 @@ func (w *SlotWatch) check(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
+	w.WarnOfStatus(slot)
 	w.Latest.Store(&SlotStatus{Slot: slot, at: now, lag: w.lag(slot, now)})
-	w.LogStatus(slot)
 	if slot != nil && !slot.Standby {
 		w.Promoted()
 	}
-	return w.watchStandbys(ctx, w.conn.PgConn(), slot)
+	if err := w.watchStandbys(ctx, w.conn.PgConn(), slot); err != nil {
+		return err
+	}
+	return w.Inspect(ctx, w.conn)
 }
 
 // lag returns how long ago the oldest unconfirmed end of the WAL was observed.
@@ -133,40 +133,32 @@ func (w *SlotWatch) lag(slot *SlotState, now time.Time) time.Duration {
 	return now.Sub(w.walEnds[0].at)
 }
 
-// LogStatus logs changes of wal_status.
-func (w *SlotWatch) LogStatus(slot *SlotState) {
-	status := slot.WALStatus()
-	was := w.status
-	w.status = status
-	if status == was {
-		return
-	}
-	log := w.Log.With("slot", w.Settings.Slot.Name, "wal_status", status)
-	if slot != nil {
-		log = log.With("retained_bytes", slot.retained())
-		if slot.SafeWALSize != nil {
-			log = log.With("safe_wal_size", *slot.SafeWALSize)
-		}
-	}
-	switch status {
+// WarnUnmonitored is the kind of the warning that the state of the slot is unknown.
+const WarnUnmonitored = "slot_not_monitored"
+
+// WarnOfStatus warns for as long as wal_status is not reserved.
+func (w *SlotWatch) WarnOfStatus(slot *SlotState) {
+	const next = "; slot.lost.policy decides whether the task fails or takes a new snapshot"
+	retains, lost, name := map[string]string{}, map[string]string{}, w.Settings.Slot.Name
+	switch slot.WALStatus() {
 	case SlotExtended:
-		log.Warn("replication slot retains more WAL than max_wal_size; check connector lag")
+		retains[name] = "replication slot retains more WAL than max_wal_size, which can fill the server's disk; check whether the connector is paused or lags"
 	case SlotUnreserved:
-		log.Error("replication slot retains more WAL than max_slot_wal_keep_size and will be lost at the next checkpoint",
-			"sql", UnlimitedWALSQL)
+		retains[name] = "replication slot retains more WAL than max_slot_wal_keep_size and will be lost at the next checkpoint; " +
+			"if the server's disk has room for it, run " + strings.ReplaceAll(slot.MoreWALSQL(), "\n", " ")
 	case SlotLost:
-		log.Error("replication slot is lost; slot.lost.policy decides what the next start does", "state", slot.State(), "reason", slot.Reason())
+		lost[name] = "replication slot is lost (" + slot.State() + "): " + slot.Reason() + next
 	case SlotMissing:
-		log.Error("replication slot no longer exists; slot.lost.policy decides what the next start does")
-	default:
-		if was != "" {
-			log.Info("replication slot retains less WAL than max_wal_size again")
-		}
+		lost[name] = "replication slot no longer exists" + next
 	}
+	w.Warnings.Replace("slot_retains_wal", retains)
+	w.Warnings.Replace("slot_lost", lost)
 }
 
-// UnlimitedWALSQL removes the limit of the WAL that slots may retain.
-const UnlimitedWALSQL = "ALTER SYSTEM SET max_slot_wal_keep_size = -1;\nSELECT pg_reload_conf();"
+// MoreWALSQL lets slots retain at least twice as much WAL as this one does. Without any limit they could fill the disk.
+func (s *SlotState) MoreWALSQL() string {
+	return fmt.Sprintf("ALTER SYSTEM SET max_slot_wal_keep_size = '%dGB';\nSELECT pg_reload_conf();", 2*s.retained()>>30+1)
+}
 
 // Values of wal_status, and SlotMissing for a slot that does not exist.
 const (

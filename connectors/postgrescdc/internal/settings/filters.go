@@ -18,7 +18,7 @@ import (
 type Filter struct {
 	schemaIn, schemaOut   pattern.List
 	TableIn, tableOut     pattern.List
-	columnIn, columnOut   pattern.List
+	columnIn, ColumnOut   pattern.List
 	messageIn, messageOut pattern.List
 	snapshotIn            pattern.List
 	signalTable           string
@@ -36,7 +36,7 @@ func newFilter(c connect.Config) (*Filter, connect.ConfigErrors) {
 	}{
 		{"schema.include.list", &f.schemaIn}, {"schema.exclude.list", &f.schemaOut},
 		{"table.include.list", &f.TableIn}, {"table.exclude.list", &f.tableOut},
-		{"column.include.list", &f.columnIn}, {"column.exclude.list", &f.columnOut},
+		{"column.include.list", &f.columnIn}, {"column.exclude.list", &f.ColumnOut},
 		{"message.prefix.include.list", &f.messageIn}, {"message.prefix.exclude.list", &f.messageOut},
 		{"snapshot.include.collection.list", &f.snapshotIn},
 	} {
@@ -120,7 +120,7 @@ func (f *Filter) Signals(schema, table string) bool {
 
 // Column reports whether a column is included in the value. Key columns are always part of the key.
 func (f *Filter) Column(schema, table, column string) bool {
-	return allowed(f.columnIn, f.columnOut, schema+"."+table+"."+column)
+	return allowed(f.columnIn, f.ColumnOut, schema+"."+table+"."+column)
 }
 
 // Message reports whether logical messages with this prefix are captured.

@@ -116,7 +116,7 @@ var replicationKeys = []connect.ConfigKey{
 		"Maximum age of a replication connection, in milliseconds; 0 for no limit. The connector then reconnects between two transactions, which frees memory that the walsender has accumulated. Only in connectd.").
 		Low().In(groupReplication),
 	connect.IntKey("slot.max.retries", 6,
-		"Accepted for compatibility: while another connection uses the slot, the task waits for it with increasing pauses and logs that; errors.max.retries limits the attempts.").
+		"Accepted for compatibility: while another connection uses the slot, the task waits for it with increasing pauses and a warning; errors.max.retries limits the attempts.").
 		Validate(connect.Between(0, math.MaxInt32)).Low().In(groupReplication),
 	connect.DurationKey("slot.retry.delay.ms", 10*time.Second,
 		"Longest pause between two connection attempts, in milliseconds. The first pause is 100 ms; each further one is twice as long.").

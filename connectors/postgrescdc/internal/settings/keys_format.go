@@ -145,7 +145,7 @@ var runtimeKeys = []connect.ConfigKey{
 	connect.StringKey("heartbeat.topics.prefix", "__debezium-heartbeat", "First part of the name of the heartbeat topic.").
 		Low().In(groupHeartbeat),
 	connect.StringKey("heartbeat.action.query", "",
-		"SQL to run with each heartbeat, in a separate session. A failure is logged without values and does not stop streaming. Not needed to advance the replication slot.").
+		"SQL to run with each heartbeat, in a separate session. A failure is a warning without values and does not stop streaming. Not needed to advance the replication slot.").
 		Nullable().Low().In(groupHeartbeat),
 	connect.ListKey("signal.data.collection", "", "Signaling table, as schema.table.").Nullable().In(groupAdvanced),
 	connect.ListKey("signal.enabled.channels", "source",

@@ -17,6 +17,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/internal/backoff"
 )
@@ -24,15 +25,14 @@ import (
 // fileChannel reads signals from a file, one per line. It never writes to the file: Debezium 3.7 removes
 // the signals that it has read, and loses one on a crash or a concurrent write. It is for one goroutine.
 type fileChannel struct {
-	path  string
-	every time.Duration
-	log   *slog.Logger
-	out   func(ctx context.Context, a Arrival) bool
+	path     string
+	every    time.Duration
+	log      *slog.Logger
+	warnings *connect.Warnings
+	out      func(ctx context.Context, a Arrival) bool
 
 	// seen is the state of the file when it was last read to its end.
 	seen fileState
-	// logged reports that the current failure has been logged.
-	logged bool
 }
 
 // fileState shows whether a file may have changed.
@@ -45,10 +45,9 @@ type fileState struct {
 func (c *fileChannel) run(ctx context.Context, from offset.FilePosition) {
 	for {
 		next, err := c.poll(ctx, from)
-		if from = next; err != nil && ctx.Err() == nil && !c.logged {
-			c.log.Warn("cannot read signal file; retrying", "file", c.path, "error", err)
+		if from = next; ctx.Err() == nil {
+			c.warnings.Check(warnUnreadable, c.path, "cannot read signal file; retrying", err)
 		}
-		c.logged = err != nil
 		if !backoff.Wait(ctx, c.every) {
 			return
 		}
@@ -125,7 +124,7 @@ func (c *fileChannel) deliver(ctx context.Context, line []byte, next offset.File
 	}
 	var err error
 	if a.Signal, err = decodeSignal(line); err != nil {
-		c.log.Warn("signal ignored", "file", c.path, "end", next.Size, "error", err)
+		c.warnings.Note(offset.WarnIgnored, a.Channel, fmt.Sprintf("signal ignored: the line of %s that ends at byte %d: %v", c.path, next.Size, err))
 		a.NoSignal = true
 	}
 	return c.out(ctx, a)

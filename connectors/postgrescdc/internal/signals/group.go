@@ -33,7 +33,7 @@ func (g *groupCommitter) run(ctx context.Context, cluster *kafka.Cluster) {
 			return
 		case p := <-g.committed:
 			if err := g.commit(ctx, cluster, p); err != nil && ctx.Err() == nil {
-				g.log.Warn("cannot commit the offset of the signal topic to its consumer group; no signal is lost", "topic", p.Topic, "group", g.group, "error", err)
+				g.log.Info("cannot commit the offset of the signal topic to its consumer group; no signal is lost", "topic", p.Topic, "group", g.group, "error", err)
 			}
 		}
 	}

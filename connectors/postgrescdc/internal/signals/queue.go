@@ -59,7 +59,7 @@ var (
 )
 
 // Watch starts the goroutines of the channels. They continue after from and end with ctx.
-func (q *Queue) Watch(ctx context.Context, wg *sync.WaitGroup, s *settings.Settings, worker map[string]string, log *slog.Logger, from offset.Channels) {
+func (q *Queue) Watch(ctx context.Context, wg *sync.WaitGroup, s *settings.Settings, worker map[string]string, log *slog.Logger, warnings *connect.Warnings, from offset.Channels) {
 	q.arrived = make(chan Arrival, queueSize)
 	if q.Ready == nil {
 		q.Ready = make(chan struct{}, 1)
@@ -68,12 +68,12 @@ func (q *Queue) Watch(ctx context.Context, wg *sync.WaitGroup, s *settings.Setti
 		return
 	}
 	if sg := &s.Signals; sg.Topic != "" {
-		c := &topicChannel{s: sg, worker: worker, prefix: s.Topics.Prefix, log: log, out: q.enqueue}
+		c := &topicChannel{s: sg, worker: worker, prefix: s.Topics.Prefix, log: log, warnings: warnings, out: q.enqueue}
 		c.committer = groupCommitter{group: sg.Group, log: log, committed: q.topicPositions()}
 		wg.Go(func() { c.run(ctx, from.Kafka) })
 	}
 	if sg := &s.Signals; sg.File != "" {
-		c := &fileChannel{path: sg.File, every: sg.PollInterval, log: log, out: q.enqueue}
+		c := &fileChannel{path: sg.File, every: sg.PollInterval, log: log, warnings: warnings, out: q.enqueue}
 		wg.Go(func() { c.run(ctx, from.File) })
 	}
 }

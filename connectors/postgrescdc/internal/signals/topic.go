@@ -26,18 +26,22 @@ type topicChannel struct {
 	worker    map[string]string
 	prefix    string
 	log       *slog.Logger
+	warnings  *connect.Warnings
 	out       func(ctx context.Context, a Arrival) bool
 	committer groupCommitter
 }
 
+// warnUnreadable is the kind of the warning that no signals arrive from a topic or a file.
+const warnUnreadable = "signals_unreadable"
+
 // maxRetryPause is the longest pause before reading the topic is retried.
 const maxRetryPause = 10 * time.Second
 
-// run reads until ctx ends. Errors are logged and retried, because streaming does not depend on signals.
+// run reads until ctx ends. Errors are warnings and retried, because streaming does not depend on signals.
 func (c *topicChannel) run(ctx context.Context, from offset.TopicPosition) {
 	settings, errs := c.s.Client(c.worker, c.prefix)
 	if err := errs.OrNil(); err != nil {
-		c.log.Error("invalid client settings for the signal topic; its signals are not read", "topic", c.s.Topic, "error", err)
+		c.warnings.Check(warnUnreadable, c.s.Topic, "invalid client settings for the signal topic; its signals are not read", err)
 		return
 	}
 	p := backoff.Retries{Policy: backoff.Policy{Initial: 200 * time.Millisecond, Max: maxRetryPause}}
@@ -46,9 +50,8 @@ func (c *topicChannel) run(ctx context.Context, from offset.TopicPosition) {
 		if from = next; err == nil || ctx.Err() != nil {
 			continue
 		}
-		pause := p.Next()
-		c.log.Warn("cannot read signal topic; retrying", "topic", c.s.Topic, "error", err, "pause", pause)
-		backoff.Wait(ctx, pause)
+		c.warnings.Check(warnUnreadable, c.s.Topic, "cannot read signal topic; retrying", err)
+		backoff.Wait(ctx, p.Next())
 	}
 }
 
@@ -61,6 +64,9 @@ func (c *topicChannel) session(ctx context.Context, settings kafka.Settings, fro
 		return from, err
 	}
 	defer cluster.Close()
+	if err := c.checkTopic(ctx, cluster, settings); err != nil {
+		return from, err
+	}
 	if from.Topic != c.s.Topic {
 		if from, err = c.startPosition(ctx, cluster, settings); err != nil {
 			return offset.TopicPosition{}, err
@@ -90,17 +96,29 @@ func (c *topicChannel) session(ctx context.Context, settings kafka.Settings, fro
 	return from, nil
 }
 
+// checkTopic returns an error unless the topic can be read. That ends the warning, which a fetch would only do with the
+// next signal.
+func (c *topicChannel) checkTopic(ctx context.Context, cluster *kafka.Cluster, settings kafka.Settings) error {
+	n, err := cluster.Refresh(ctx, c.s.Topic)
+	if err == nil {
+		_, err = cluster.ListOffsets(ctx, c.s.Topic, []int32{0}, kafka.Latest, settings.Isolation)
+	}
+	if err != nil {
+		return err
+	}
+	c.warnings.Clear(warnUnreadable, c.s.Topic)
+	several := map[string]string{}
+	if n > 1 {
+		several[c.s.Topic] = fmt.Sprintf("signal topic has %d partitions; only partition 0 is read, so send signals there, or use a topic with one partition", n)
+	}
+	c.warnings.Replace("signal_topic_partitions", several)
+	return nil
+}
+
 // startPosition returns where to start if the source offset has no position: at the committed offset of the
 // consumer group, else according to auto.offset.reset.
 func (c *topicChannel) startPosition(ctx context.Context, cluster *kafka.Cluster, settings kafka.Settings) (offset.TopicPosition, error) {
 	tp := kafka.TopicPartition{Topic: c.s.Topic}
-	n, err := cluster.Refresh(ctx, tp.Topic)
-	if err != nil {
-		return offset.TopicPosition{}, err
-	}
-	if n > 1 {
-		c.log.Warn("signal topic has several partitions; only partition 0 is read", "topic", tp.Topic, "partitions", n)
-	}
 	found, err := cluster.GroupOffsets(ctx, c.s.Group, []kafka.TopicPartition{tp})
 	if err != nil {
 		return offset.TopicPosition{}, err
@@ -121,7 +139,7 @@ func (c *topicChannel) startPosition(ctx context.Context, cluster *kafka.Cluster
 // deliver passes on the signals of a run of records.
 func (c *topicChannel) deliver(ctx context.Context, run *kafka.Run, from *offset.TopicPosition) error {
 	if errors.Is(run.Err, kafka.ErrOffsetOutOfRange) {
-		c.log.Warn("signal topic no longer has the stored offset; signals may have been lost", "topic", run.Topic, "offset", run.Next)
+		c.warnings.Add("signals_lost", run.Topic, fmt.Sprintf("signal topic no longer has the stored offset %d; signals may have been lost, so send those again that had no effect", run.Next), 1)
 		*from = offset.TopicPosition{}
 	}
 	if run.Err != nil {
@@ -131,9 +149,16 @@ func (c *topicChannel) deliver(ctx context.Context, run *kafka.Run, from *offset
 		r := &run.Records[i]
 		next := offset.TopicPosition{Topic: run.Topic, Next: r.Offset + 1}
 		a := Arrival{Channel: "kafka", Advance: func(p *offset.Channels) { p.Kafka = next }}
-		if err := c.read(r, &a.Signal); err != nil {
-			c.log.Warn("signal ignored", "topic", run.Topic, "offset", r.Offset, "error", err)
+		var err error
+		if string(r.Key) != c.prefix { // connectors may share the topic
+			c.log.Info("signal ignored: its key is not the topic.prefix", "topic", run.Topic, "offset", r.Offset, "key", string(shortened(r.Key)))
 			a.NoSignal = true
+		} else if a.Signal, err = decodeSignal(r.Value); err != nil {
+			c.warnings.Note(offset.WarnIgnored, a.Channel, fmt.Sprintf("signal ignored: offset %d of topic %s: %v", r.Offset, run.Topic, err))
+			a.NoSignal = true
+		}
+		if len(r.Key) == 0 {
+			c.warnings.Note(offset.WarnIgnored, a.Channel, fmt.Sprintf("signal ignored: offset %d of topic %s has no key, which must be the topic.prefix %q", r.Offset, run.Topic, c.prefix))
 		}
 		if !c.out(ctx, a) {
 			return ctx.Err()
@@ -142,15 +167,6 @@ func (c *topicChannel) deliver(ctx context.Context, run *kafka.Run, from *offset
 	}
 	from.Next = max(from.Next, run.Next)
 	return nil
-}
-
-func (c *topicChannel) read(r *kafka.Record, s *connect.Signal) error {
-	if string(r.Key) != c.prefix {
-		return fmt.Errorf("record key %q is not the topic.prefix %q", shortened(r.Key), c.prefix)
-	}
-	var err error
-	*s, err = decodeSignal(r.Value)
-	return err
 }
 
 // shortened returns the beginning of a text, for logs.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
@@ -24,6 +25,8 @@ type BlockingRun struct {
 	schemas *table.EnvelopeSchemas
 	metrics *Metrics
 	Request offset.BlockingRequest
+	// Warnings may be nil.
+	Warnings *connect.Warnings
 	// Exported receives the reader once the snapshot is exported, and Done the result of the run.
 	Exported chan *Reader
 	Done     chan error
@@ -56,7 +59,7 @@ func (r *BlockingRun) export(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	made, err := server.CreateSlot(ctx, r.s, repl, r.log, server.TemporarySlotName(r.s.Slot.Name), true)
+	made, err := server.CreateSlot(ctx, r.s, repl, r.Warnings, server.TemporarySlotName(r.s.Slot.Name), true)
 	if err != nil {
 		server.CloseConn(repl)
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
@@ -38,6 +39,7 @@ const (
 type Reader struct {
 	Settings *settings.Settings
 	Log      *slog.Logger
+	Warnings *connect.Warnings
 	Queue    *Queue
 	// Progress receives the progress of the server and of the stream.
 	Progress *Progress
@@ -51,6 +53,8 @@ type Reader struct {
 	// Identity is that of the task. Before it has used the slot, it ends the session of a previous run that still does.
 	Identity string
 	used     bool
+	// Confirm returns an error if the task has a successor, whose session it must not end.
+	Confirm func(context.Context) error
 
 	// Acknowledged is the latest position in a committed offset.
 	Acknowledged atomic.Uint64
@@ -113,6 +117,7 @@ func (st *Reader) Promoted() {
 // Run reads until ctx ends and reconnects after retriable errors. Any other error ends it and is
 // passed to the queue.
 func (st *Reader) Run(ctx context.Context) {
+	defer st.warn(nil)
 	p := backoff.Retries{Policy: server.Reconnecting(st.Settings)}
 	for ctx.Err() == nil {
 		started, from := time.Now(), st.Next
@@ -133,11 +138,8 @@ func (st *Reader) Run(ctx context.Context) {
 			return
 		}
 		pause := p.Next()
-		var busy *server.BusyError
-		if errors.As(err, &busy) {
-			st.wait.waits(st.Log, st.Progress, busy, pause, time.Now())
-		} else {
-			st.Log.Warn("replication connection lost; reconnecting", "error", err, "pause", pause)
+		if st.warn(err); st.wait.since.IsZero() {
+			st.Log.Info("reconnecting for replication", "pause", pause)
 		}
 		if !backoff.Wait(ctx, pause) {
 			return
@@ -183,10 +185,8 @@ func (st *Reader) dial(ctx context.Context) error {
 		st.wire = newWire(r)
 		return pgproto3.NewFrontend(st.wire, w)
 	}
-	if st.conn, err = pgconn.ConnectConfig(ctx, &config.Config); err != nil {
-		return fmt.Errorf("connect for replication: %w", err)
-	}
-	return nil
+	st.conn, err = server.ConnectReplication(ctx, &config.Config)
+	return err
 }
 
 // begin starts streaming.
@@ -198,10 +198,13 @@ func (st *Reader) begin(ctx context.Context) error {
 	err := pglogrepl.StartReplication(ctx, st.conn, st.Settings.Slot.Name, st.Next, o)
 	if err != nil {
 		err = server.ExplainBusy(ctx, st.Settings, st.conn, err)
-		if !st.used {
+		if !st.used && server.Code(err) == server.ObjectInUse {
+			if err := st.Confirm(ctx); err != nil {
+				return err
+			}
 			server.EndPreviousSession(ctx, st.Settings, st.conn, st.Identity, err, st.Log)
 		}
-		return fmt.Errorf("start replication at %s: %w", st.Next, st.explainRefused(ctx, err))
+		return fmt.Errorf("start replication at %s: %w", st.Next, server.WithHint(st.explainRefused(ctx, err)))
 	}
 	st.used = true
 	if st.CheckStarted != nil {
@@ -209,6 +212,7 @@ func (st *Reader) begin(ctx context.Context) error {
 			return err
 		}
 	}
+	st.warn(nil)
 	if waited := st.wait.over(st.Progress); waited > 0 {
 		st.Log.Info("replication slot is free; streaming", "waited", waited.Round(time.Millisecond))
 	}

@@ -3,31 +3,29 @@
 package stream
 
 import (
-	"log/slog"
+	"errors"
 	"time"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 )
 
+// Kinds of the warnings while nothing is streamed.
+const (
+	warnSlotInUse    = "slot_in_use"
+	warnDisconnected = "database_unavailable"
+)
+
 // slotWait tracks how long a task has been waiting for its slot.
 type slotWait struct {
-	since    time.Time // zero if it does not wait
-	holder   string
-	loggedAt time.Time
+	since time.Time // zero if it does not wait
 }
 
-// waits records and logs that another connection uses the slot. pause is the time until the next
-// attempt.
-func (w *slotWait) waits(log *slog.Logger, p *Progress, busy *server.BusyError, pause time.Duration, now time.Time) {
+// waits records that another connection uses the slot.
+func (w *slotWait) waits(p *Progress, now time.Time) {
 	if w.since.IsZero() {
 		w.since = now
 		p.WaitingSince.Store(now.UnixMicro())
 	}
-	if w.holder == busy.Holder && now.Sub(w.loggedAt) < server.BusyLogInterval {
-		return
-	}
-	w.holder, w.loggedAt = busy.Holder, now
-	log.Warn("another connection uses the replication slot; waiting for it", "error", busy.Err, "holder", busy.Holder, "waited", now.Sub(w.since).Round(time.Millisecond), "pause", pause)
 }
 
 // over ends the wait and returns how long it took.
@@ -38,4 +36,18 @@ func (w *slotWait) over(p *Progress) (waited time.Duration) {
 	*w = slotWait{}
 	p.WaitingSince.Store(0)
 	return waited
+}
+
+// warn says why nothing is streamed, or with nil that this is over.
+func (st *Reader) warn(err error) {
+	inUse, lost, slot := map[string]string{}, map[string]string{}, st.Settings.Slot.Name
+	var busy *server.BusyError
+	if errors.As(err, &busy) {
+		st.wait.waits(st.Progress, time.Now())
+		inUse[slot] = "another connection uses the replication slot; waiting for it: " + busy.Error()
+	} else if err != nil {
+		lost[slot] = "replication connection lost; reconnecting, while the slot keeps the changes: " + err.Error()
+	}
+	st.Warnings.Replace(warnSlotInUse, inUse)
+	st.Warnings.Replace(warnDisconnected, lost)
 }
