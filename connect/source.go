@@ -85,7 +85,7 @@ type SourceTaskContext struct {
 	Identity string
 	// Confirm returns an error if another worker may run the task by now; the task should then fail with it. A task that was
 	// suspended calls it before it concludes from the state of the external system that data is lost, or changes that system.
-	// It may be called from any goroutine, and is nil in a dry run.
+	// It may be called from any goroutine, and is nil if there are no other workers.
 	Confirm func(ctx context.Context) error
 	// DryRun is set if the records are only shown. There are no committed offsets then, and the task must not
 	// leave anything in the external system, even if the process is killed.

@@ -109,3 +109,14 @@ func TestMovedTaskConcludesNoGap(t *testing.T) {
 		}
 	}
 }
+
+func TestMovedTaskKeepsTheSlot(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, oneTable, map[string]string{"snapshot.mode": "no_data", "slot.drop.on.stop": "true"})
+	w.confirm = func(context.Context) error { return errors.New("moved") }
+	r := w.start()
+	r.cancel()
+	if err := r.task.Stop(t.Context()); err == nil || w.scalar("SELECT count(*) FROM pg_replication_slots WHERE slot_name = '"+w.props["slot.name"]+"'") != "1" {
+		t.Errorf("Stop returned %v, and the slot must still exist", err)
+	}
+}

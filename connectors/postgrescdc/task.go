@@ -391,7 +391,11 @@ func (t *task) Stop(ctx context.Context) error {
 	return t.dropOwnSlot(ctx)
 }
 
+// dropOwnSlot drops the slot, unless it belongs to a successor by now.
 func (t *task) dropOwnSlot(ctx context.Context) error {
+	if err := t.confirm(ctx); err != nil {
+		return err
+	}
 	conn, err := server.DialReplication(ctx, t.s)
 	if err != nil {
 		return err

@@ -16,6 +16,9 @@ import (
 // memorySource is a source with a list of records that a test appends to. Its offset is the number of records
 // that were processed.
 type memorySource struct {
+	// confirm is that of the context of the latest task.
+	confirm func(context.Context) error
+
 	mu      sync.Mutex
 	records []connect.Record
 	ends    map[int]bool // numbers of records after which the connector's transaction ends
@@ -81,6 +84,9 @@ var fileName = connect.String("memory")
 
 func (t *memorySourceTask) Start(ctx context.Context, c connect.SourceTaskContext) error {
 	t.m.once(&t.started, "Start")
+	if c.Confirm != nil {
+		t.m.confirm = c.Confirm
+	}
 	if t.m.start != nil {
 		if err := t.m.start(); err != nil {
 			return err

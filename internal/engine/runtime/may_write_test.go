@@ -37,6 +37,9 @@ func TestSourceWithoutTransactionsStopsWriting(t *testing.T) {
 			if err := task.Run(testkit.Deadline(t)); !errors.Is(err, ErrFenced) {
 				t.Errorf("Run returned %v", err)
 			}
+			if h.source.confirm == nil || !errors.Is(h.source.confirm(t.Context()), ErrFenced) {
+				t.Error("the plugin cannot find out that the task has been moved")
+			}
 			if records, offset := len(h.read(h.topic("out"))), h.offset(); records != want.records || offset != want.offset || len(h.source.commits) > 0 {
 				t.Errorf("%d records and the offset %d are written, and %v acknowledged", records, offset, h.source.commits)
 			}

@@ -25,7 +25,7 @@ func (e *Emitter) handleSignalRow(what offset.Change, ev *rowEvent) {
 func (e *Emitter) HandleSignal(channel string, s connect.Signal) {
 	next, message, err := e.Offset.Apply(s)
 	if err != nil {
-		e.Relations.Warnings.Note(offset.WarnIgnored, channel, fmt.Sprintf("signal ignored: id %q: %v", s.ID, err))
+		e.Relations.Warnings.Note(offset.WarnIgnored, channel, fmt.Sprintf("signal ignored. Last error: id %q: %v", s.ID, err))
 		return
 	}
 	if message != "" {
