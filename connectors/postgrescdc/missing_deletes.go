@@ -103,7 +103,7 @@ func (t *task) deleteKey(b *connect.Batch, raw []byte) error {
 		return err // an unreachable schema registry says nothing about the key
 	}
 	if err != nil {
-		t.warnings.Add(deletes.WarnMissing, plan.Topic, "keys of the topic do not match the current key of the table, so their rows cannot be looked up and no deletes are written: "+err.Error(), 1)
+		t.warnings.Add(deletes.WarnMissing, plan.Topic, "keys of the topic do not match the current key of the table, so their rows cannot be looked up and no deletes are written. First error: "+err.Error(), 1)
 		return nil
 	}
 	done := *e.Offset.Stale

@@ -24,8 +24,8 @@ var quotation = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\([^()]*\)`)
 // longNumber matches a number in an error that is not part of a name.
 var longNumber = regexp.MustCompile(`(^|\s)[-+]?\d[\d.]{3,}`)
 
-// sqlName matches the name of a table or index in SQL, as in the advice of an error.
-var sqlName = regexp.MustCompile(`"(?:[^"\n]|"")+"\."(?:[^"\n]|"")+"|USING INDEX "(?:[^"\n]|"")+"`)
+// sqlName matches the name of a table, column or index in SQL, as in the advice of an error.
+var sqlName = regexp.MustCompile(`"(?:[^"\n]|"")+"\."(?:[^"\n]|"")+"|\b(?:USING INDEX|column) "(?:[^"\n]|"")+"`)
 
 // computed is an error that quotes a value which was computed from a record, and is therefore not found in it.
 type computed interface{ Value() string }

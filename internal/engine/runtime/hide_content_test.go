@@ -89,7 +89,7 @@ func TestAdviceIsNotHidden(t *testing.T) {
 		o    *origin
 		kept string
 	}{
-		{connect.Record{Topic: "routed"}, raw, `ALTER TABLE "public"."t" REPLICA IDENTITY USING INDEX "t";`},
+		{connect.Record{Topic: "routed"}, raw, `the old row lacks key column "K": run ALTER TABLE "public"."t" REPLICA IDENTITY USING INDEX "t";`},
 		{connect.Record{Topic: "shop.public.t"}, raw, `table "t" has no key`},
 		{connect.Record{Topic: "routed", Key: of("shop.public.t.Key", "1"), Value: connect.String("shop")}, &origin{}, `schema shop.public.t.Key is incompatible`},
 		{connect.Record{Value: of("my_shop.public.t.Value", "shop")}, &origin{}, `schema my_shop.public.t.Value is incompatible`},

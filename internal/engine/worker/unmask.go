@@ -15,7 +15,7 @@ var (
 	// addressKey matches the names of settings that say which server a plugin connects to.
 	addressKey = regexp.MustCompile(`(?i:(?:^|[._-])(?:port|uri|dsn|node)|host|hostname|hostaddr|url|server|address|endpoint|proxy|broker|connection[._-]?string)(?:e?s)?$|[a-z](?:Port|Uri)$`)
 	// addressValue matches URLs and connection strings.
-	addressValue = regexp.MustCompile(`(?i)^\s*(?:jdbc:|[\w:+.-]+://)|(?:^|[\s;])(?:host|hostaddr|server)\s*=[^=]`)
+	addressValue = regexp.MustCompile(`(?i)^\s*(?:jdbc:|[\w:+.-]+://)|(?:^|[\s;])(?:host|hostaddr|port|server)\s*=[^=]`)
 )
 
 // unmask restores stored secrets where a client has sent back the masks of an earlier response. A secret is only restored
