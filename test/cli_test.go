@@ -72,7 +72,7 @@ func TestCommandsOperateAWorker(t *testing.T) {
 	c.want(0, "connectd get", "There are no connectors")
 	good, bad := filepath.Join(d.Dir, "good.txt"), filepath.Join(d.Dir, "bad.json")
 	writeFile(t, good, "1\n")
-	writeFile(t, bad, "{\n")
+	writeFile(t, bad, "{\n{}\n")
 	d.Create("good", lineSource(good, d.Name("good")))
 	config := lineSource(bad, d.Name("bad"))
 	config["format"] = "json"
@@ -80,10 +80,11 @@ func TestCommandsOperateAWorker(t *testing.T) {
 	d.WaitTasks("bad", 1, "FAILED")
 	d.WaitCount(d.Name("good"), 1)
 
-	c.want(0, "connectd get", "NAME TYPE CLASS STATE TASKS", "bad source FileStreamSource RUNNING 1 FAILED", "good source FileStreamSource RUNNING 1 RUNNING", "connectd describe bad")
+	c.want(0, "connectd get", "NAME TYPE CLASS STATE TASKS", "bad source FileStreamSource FAILED 1 FAILED", "good source FileStreamSource RUNNING 1 RUNNING", "connectd describe bad")
+	c.want(0, "connectd get bad", "bad source FileStreamSource FAILED 1 FAILED")
 	c.want(0, "connectd get good -o json", `"name": "good", "config": {`)
 	c.want(0, "connectd tap bad --for 1s", "bad has FAILED: `connectd describe bad` says why")
-	c.want(0, "connectd describe bad", "Task 0 has failed", "invalid JSON", "connectd patch bad errors.tolerance=all", "0 FAILED")
+	c.want(0, "connectd describe bad", "State: FAILED on", "Task 0 has failed", "invalid JSON", "connectd patch bad errors.tolerance=all", "0 FAILED")
 	c.want(0, "connectd describe good", "State: RUNNING on", "Topics: "+d.Name("good"), `{"position":2`)
 	c.want(0, "connectd top", "1 FAILED, 1 RUNNING", "NAME STATE RECORDS/S LAG CPU MEMORY ERRORS PROBLEM", "bad FAILED", "invalid JSON", "good RUNNING")
 	c.want(0, "connectd pause good", "good: PAUSED")

@@ -57,7 +57,7 @@ func startSink(t testing.TB, d SinkDriver, at connect.TopicOffset) *sinkRun {
 	r.ctx, r.end = context.WithTimeout(context.Background(), patience)
 	err := r.task.Start(r.ctx, connect.SinkTaskContext{
 		InputPartitions: func() int32 { return 1 },
-		Connector:       "test", Config: cfg, Log: discard(), Seek: func([]connect.TopicOffset) {},
+		Connector:       "test", Config: cfg, Log: Log(t), Warnings: Warnings(), Seek: func([]connect.TopicOffset) {},
 		Report: func(_ context.Context, i int, err error) error {
 			t.Errorf("record %d was reported as failed: %v", i, err)
 			return nil

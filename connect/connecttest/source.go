@@ -5,7 +5,6 @@ package connecttest
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -94,8 +93,6 @@ func normalise(v connect.Value) connect.Value {
 	return connect.Map(entries)
 }
 
-func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
-
 // taskConfig returns the configuration of the connector's only task.
 func taskConfig(t testing.TB, c connect.Connector, info *connect.PluginInfo, props map[string]string) connect.Config {
 	t.Helper()
@@ -105,7 +102,7 @@ func taskConfig(t testing.TB, c connect.Connector, info *connect.PluginInfo, pro
 	if len(errs) > 0 {
 		t.Fatal(errs)
 	}
-	err := c.Start(ctx, connect.ConnectorContext{Name: "test", Config: cfg, Log: discard(), Reconfigure: func() {}, Fail: func(err error) { t.Error(err) }})
+	err := c.Start(ctx, connect.ConnectorContext{Name: "test", Config: cfg, Log: Log(t), Warnings: Warnings(), Reconfigure: func() {}, Fail: func(err error) { t.Error(err) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +129,7 @@ func startSource(t testing.TB, d SourceDriver, o offsets) *sourceRun {
 	r := &sourceRun{t: t, task: d.Plugin.NewTask()}
 	r.ctx, r.cancel = context.WithTimeout(context.Background(), patience)
 	err := r.task.Start(r.ctx, connect.SourceTaskContext{
-		Connector: "test", Config: cfg, Log: discard(), Offsets: o.lookup,
+		Connector: "test", Config: cfg, Log: Log(t), Warnings: Warnings(), Offsets: o.lookup,
 		AllOffsets: func(context.Context) ([]connect.Position, error) { return o, nil },
 	})
 	if err != nil {

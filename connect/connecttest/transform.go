@@ -265,7 +265,7 @@ func Configure(t testing.TB, p connect.TransformPlugin, props map[string]string)
 	}
 	return func() connect.Transform {
 		t.Helper()
-		step, err := p.New(connect.TransformContext{Config: c})
+		step, err := p.New(connect.TransformContext{Config: c, Log: Log(t), Warnings: Warnings()})
 		if err != nil {
 			t.Fatal(err)
 		}

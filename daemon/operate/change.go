@@ -75,7 +75,7 @@ func (s *session) transition(ctx context.Context, name, verb, state string, time
 		return exit.Environmentf("%w", err)
 	}
 	if hasFailed(status) {
-		return exit.Environmentf("%s is %s, but has failed: connectd describe %s shows why", name, status.Connector.State, name)
+		return exit.Environmentf("%s has FAILED: connectd describe %s shows why", name, name)
 	}
 	return s.printf("%s: %s\n", name, state)
 }

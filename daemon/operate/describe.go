@@ -97,7 +97,7 @@ func (d *description) text(name string) string {
 	connector := d.Status.Connector
 	field("Name", name)
 	field("Class", strings.TrimSpace(connect.SimpleName(d.Config["connector.class"])+" "+connector.Version)+", "+cmp.Or(d.Status.Type, "unknown type"))
-	field("State", state(connector.InstanceStatus))
+	field("State", state(worker.InstanceStatus{State: d.Status.State(), WorkerID: connector.WorkerID}))
 	if d.Pipeline != nil {
 		field("Reads", d.Pipeline.From)
 		field("Writes", d.Pipeline.To)
@@ -166,7 +166,7 @@ func (d *description) failures(out *strings.Builder, name string) {
 			return
 		}
 		why := reason(s.Trace)
-		if a := d.Activity; a != nil && a.Error != "" && strings.Contains(s.Trace, toleranceExceeded) {
+		if a := d.Activity; a != nil && a.Error != "" && worker.Advise(s.Trace) != nil {
 			why = a.Error
 		}
 		if !slices.Contains(shown, why) {
@@ -180,17 +180,14 @@ func (d *description) failures(out *strings.Builder, name string) {
 	}
 	if a := d.Activity; a != nil && len(shown) == 0 && a.Error != "" {
 		fmt.Fprintf(out, "\nLatest error of a record, %s: %s\n", timeText(a.ErrorTime), a.Error)
+		if strings.Contains(a.Error, connect.Hidden) {
+			fmt.Fprintf(out, "errors.log.include.messages=true shows what is %s.\n", connect.Hidden)
+		}
 		if d.Pipeline != nil && d.Pipeline.DeadLetterQueue != "" {
 			fmt.Fprintf(out, "connectd errors %s shows the records that have failed.\n", name)
 		}
 	}
 }
-
-// toleranceExceeded is in the trace of a task that failed because of a record.
-const toleranceExceeded = "Tolerance exceeded in error handler"
-
-// schemaRefused is in the trace if the registry has refused a schema. To tolerate that would skip every further record.
-const schemaRefused = "Schema being registered is incompatible"
 
 // reason returns the cause of an error without its stack trace. Of a Java exception, that is the innermost cause.
 func reason(trace string) string {
@@ -207,18 +204,22 @@ func reason(trace string) string {
 
 // advice says how to recover from a failure.
 func (d *description) advice(name string, s worker.InstanceStatus) string {
-	if strings.Contains(s.Trace, toleranceExceeded) && !strings.Contains(s.Trace, schemaRefused) {
+	a, first := worker.Advise(s.Trace), ""
+	if a != nil {
+		first = a.Text + "\n"
+	}
+	if a != nil && a.Skip {
 		skip := "errors.tolerance=all errors.log.enable=true"
 		if d.Pipeline != nil || d.Status.Type == "sink" { // sources of Kafka Connect have no dead letter queue
 			skip = fmt.Sprintf("errors.tolerance=all errors.deadletterqueue.topic.name=%s-errors errors.deadletterqueue.context.headers.enable=true", name)
 		}
-		return "It would stop at the same record again. Fix the configuration with connectd patch, or skip such records and keep their errors:\n" +
+		return first + "Fix the configuration with connectd patch, or skip such records and keep their errors:\n" +
 			"  connectd patch " + name + " " + skip
 	}
 	if s.NextRestart > 0 {
-		return "It is restarted automatically at " + time.UnixMilli(s.NextRestart).UTC().Format(time.TimeOnly) + " UTC."
+		return first + "It is restarted automatically at " + time.UnixMilli(s.NextRestart).UTC().Format(time.TimeOnly) + " UTC."
 	}
-	return "Fix the cause, then restart it:\n  connectd restart " + name + " --failed-only"
+	return first + "Fix the cause, then restart it:\n  connectd restart " + name + " --failed-only"
 }
 
 func (d *description) tasks(out *strings.Builder) {

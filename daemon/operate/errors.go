@@ -16,6 +16,7 @@ import (
 	"github.com/connectd/connectd/daemon/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 func newErrors() *cobra.Command {
@@ -81,6 +82,9 @@ func (s *session) errors(ctx context.Context, name string, limit int, columns []
 		return s.Suggest(ctx, name, err)
 	}
 	queue := config["errors.deadletterqueue.topic.name"]
+	if queue == "" && s.skipsAll(ctx, name) {
+		return exit.Invalidf("%s has no dead letter queue, and all records would go to one: connectd describe %s shows why it has failed", name, name)
+	}
 	if queue == "" {
 		return exit.Invalidf("%s has no dead letter queue: connectd patch %s errors.tolerance=all errors.deadletterqueue.topic.name=%s-errors "+
 			"errors.deadletterqueue.context.headers.enable=true sends failed records to one", name, name, name)
@@ -151,4 +155,13 @@ func (s *session) printFailures(name, queue string, found []failedRecord, config
 		return err
 	}
 	return s.printf("\nTo record reasons: connectd patch %s errors.deadletterqueue.context.headers.enable=true\n", name)
+}
+
+// skipsAll reports whether a connector has failed in a way that errors.tolerance=all would skip all records.
+func (s *session) skipsAll(ctx context.Context, name string) bool {
+	var status worker.Status
+	return s.Get(ctx, client.Path("connectors", name, "status"), &status) == nil && slices.ContainsFunc(status.Tasks, func(t worker.TaskStatus) bool {
+		a := worker.Advise(t.Trace)
+		return a != nil && !a.Skip
+	})
 }

@@ -100,11 +100,7 @@ func (s *session) getOne(ctx context.Context, plugins func() *connect.Plugins, n
 
 // row returns the cells of a connector.
 func row(name string, c listed) []string {
-	state := c.Status.Connector.State
-	if state == "" {
-		state = "UNASSIGNED"
-	}
-	return []string{name, c.Info.Type, connect.SimpleName(c.Info.Config["connector.class"]), state, taskStates(c.Status.Tasks)}
+	return []string{name, c.Info.Type, connect.SimpleName(c.Info.Config["connector.class"]), c.Status.State(), taskStates(c.Status.Tasks)}
 }
 
 // taskStates counts the tasks by state: 2 RUNNING, 1 FAILED.
@@ -126,5 +122,5 @@ func taskStates(tasks []worker.TaskStatus) string {
 const failed = "FAILED"
 
 func hasFailed(s worker.Status) bool {
-	return s.Connector.State == failed || slices.ContainsFunc(s.Tasks, func(t worker.TaskStatus) bool { return t.State == failed })
+	return s.State() == failed
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -26,7 +27,22 @@ type Error struct {
 
 // Error returns the request with the registry's message and error code.
 func (e *Error) Error() string {
-	return fmt.Sprintf("schema registry: %s: %s (error code %d)", e.Request, e.Message, e.Code)
+	return fmt.Sprintf("schema registry: %s: %s (error code %d)", e.Request, brief(e.Message), e.Code)
+}
+
+// quotedSchema matches a whole schema in the message about an incompatible one.
+var quotedSchema = regexp.MustCompile(`(?s)\{oldSchema: ?'.*?'\}(, )?`)
+
+// The lengths of the beginning and the end that are kept of a long message. The end has the compatibility level.
+const briefHead, briefTail = 400, 100
+
+// brief returns a message of the registry without the schemas that it quotes, and without its middle if it is still long.
+func brief(message string) string {
+	message = quotedSchema.ReplaceAllString(message, "")
+	if len(message) <= briefHead+briefTail {
+		return message
+	}
+	return strings.ToValidUTF8(message[:briefHead]+" … "+message[len(message)-briefTail:], "")
 }
 
 // maxMessage limits how much of an unexpected response is quoted.

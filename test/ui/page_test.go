@@ -114,6 +114,7 @@ func TestPage(t *testing.T) {
 
 	b.see("bytes has no member n")
 	b.see("It stopped at a record that it cannot process")
+	b.see("Do not skip it. Other records would fail too")
 	b.write(strings.Replace(config, `"transforms"`, `"value.converter": "json", "value.converter.schemas.enable": "false", "transforms"`, 1))
 	b.press("Review changes")
 	b.see("These changes restart the tasks")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/convert/registered"
 )
 
 type readKey struct {
@@ -103,7 +104,7 @@ func (c *Converter) plan(ctx context.Context, r *reading, key readKey) error {
 	}
 	reader, number, err := c.reader.fetch(ctx, c.registry, subject)
 	if err != nil {
-		return err
+		return registered.OfSchema(err)
 	}
 	if reader == nil {
 		reader = w
@@ -118,8 +119,10 @@ func (c *Converter) plan(ctx context.Context, r *reading, key readKey) error {
 	if err != nil {
 		return err
 	}
-	r.plan, err = compileDecoder(c.data, w, reader, to)
-	return err
+	if r.plan, err = compileDecoder(c.data, w, reader, to); err != nil {
+		return registered.OfSchema(err)
+	}
+	return nil
 }
 
 func (c *Converter) what() string {

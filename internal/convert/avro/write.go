@@ -61,7 +61,7 @@ func (c *Converter) FromConnect(dst []byte, topic string, s *connect.Schema, v c
 		}
 	}
 	if w.err != nil {
-		return dst, false, writeError(topic, v, w.err)
+		return dst, false, writeError(topic, v, registered.OfSchema(w.err))
 	}
 	out, err := w.plan.encode(append(dst, w.header[:]...), v)
 	if err != nil {

@@ -108,7 +108,7 @@ func (c *Converter) FromConnect(dst []byte, topic string, s *connect.Schema, v c
 		}
 	}
 	if w.err != nil {
-		return dst, false, writeError(topic, w.err)
+		return dst, false, writeError(topic, OfSchema(w.err))
 	}
 	out, null, err := w.encode(append(dst, w.header[:]...), v)
 	if err != nil {

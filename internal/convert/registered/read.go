@@ -89,13 +89,15 @@ func (c *Converter) plan(ctx context.Context, r *reading) error {
 			s, err = resolve(ctx, c.registry, text, refs)
 		}
 		if err != nil {
-			return fmt.Errorf("retrieve latest version of %s schema of subject %s: %w", c.format.Name(), subject, err)
+			return OfSchema(fmt.Errorf("retrieve latest version of %s schema of subject %s: %w", c.format.Name(), subject, err))
 		}
 	} else if _, version, err = c.registry.Lookup(ctx, subject, text, refs, false); connect.IsRetriable(err) {
 		return err
 	} else if err != nil {
 		version = 0 // a topic of another name: the schema has no version in its subject
 	}
-	r.decode, err = c.format.Decoder(s, version)
-	return err
+	if r.decode, err = c.format.Decoder(s, version); err != nil {
+		return OfSchema(err)
+	}
+	return nil
 }

@@ -69,3 +69,15 @@ func (s *Settings) warnIfSlow() (done func()) {
 		}
 	}
 }
+
+// schemaError concerns every record with a schema.
+type schemaError struct{ error }
+
+// Unwrap returns the cause.
+func (e schemaError) Unwrap() error { return e.error }
+
+// ConcernsSchema keeps the engine from advising to skip such records.
+func (schemaError) ConcernsSchema() {}
+
+// OfSchema marks an error that concerns every record with a schema, such as the refusal of a registry.
+func OfSchema(err error) error { return schemaError{err} }

@@ -19,7 +19,7 @@ func (c *caller) seesRecords(connector string) bool { return c.roles.allow(c.use
 // status returns the status of a connector as the caller may see it.
 func (c *caller) status(st worker.Status) worker.Status {
 	if !c.seesRecords(st.Name) {
-		st.Tasks = slices.Clone(st.Tasks)
+		st.Tasks, st.Connector.Warnings = slices.Clone(st.Tasks), withoutReasons(st.Connector.Warnings)
 		for i := range st.Tasks {
 			st.Tasks[i] = c.taskStatus(st.Name, st.Tasks[i])
 		}
@@ -30,12 +30,17 @@ func (c *caller) status(st worker.Status) worker.Status {
 // taskStatus returns the status of a task as the caller may see it.
 func (c *caller) taskStatus(connector string, t worker.TaskStatus) worker.TaskStatus {
 	if !c.seesRecords(connector) {
-		t.Trace, t.Warnings = runtime.WithoutReason(t.Trace), slices.Clone(t.Warnings)
-		for i := range t.Warnings {
-			t.Warnings[i].Message = runtime.WithoutReason(t.Warnings[i].Message)
-		}
+		t.Trace, t.Warnings = runtime.WithoutReason(t.Trace), withoutReasons(t.Warnings)
 	}
 	return t
+}
+
+func withoutReasons(all []connect.Warning) []connect.Warning {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Message = runtime.WithoutReason(all[i].Message)
+	}
+	return all
 }
 
 // summary returns the summary of a connector as the caller may see it.
@@ -49,6 +54,9 @@ func (c *caller) summary(h Herder, s worker.Summary) worker.Summary {
 	}
 	if s.Error != "" { // it is a trace, or just the reason why a record has failed
 		st, _ := h.Status(s.Name) // it may have been deleted meanwhile
+		if s.Advice != nil {
+			s.Advice = worker.Advise(runtime.ToleranceExceeded + ": " + runtime.ReasonWithheld)
+		}
 		s.Error = cmp.Or(c.status(st).Failure(), "A record has failed: "+runtime.ReasonWithheld)
 	}
 	return s

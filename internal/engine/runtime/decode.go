@@ -50,10 +50,10 @@ func (in *input) decode(a *connect.Arena, r *connect.Record) *failure {
 	var err error
 	in.record = r
 	if r.KeySchema, r.Key, err = in.key.decode(a, r.Topic, in.headerValue, r.RawKey); err != nil {
-		return &failure{stage: connect.StageKeyConverter, class: in.key.class, err: err}
+		return &failure{stage: connect.StageKeyConverter, class: in.key.class, err: err, decoding: true}
 	}
 	if r.ValueSchema, r.Value, err = in.value.decode(a, r.Topic, in.headerValue, r.RawValue); err != nil {
-		return &failure{stage: connect.StageValueConverter, class: in.value.class, err: err}
+		return &failure{stage: connect.StageValueConverter, class: in.value.class, err: err, decoding: true}
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (in *input) decodeHeaders(a *connect.Arena, r *connect.Record) *failure {
 		}
 		var err error
 		if h.Schema, h.Value, err = in.header.ToConnectHeader(a, r.Topic, h.Key, h.Value.Bytes()); err != nil {
-			return &failure{stage: connect.StageHeaderConverter, class: in.header.class, err: err}
+			return &failure{stage: connect.StageHeaderConverter, class: in.header.class, err: err, decoding: true}
 		}
 	}
 	return nil

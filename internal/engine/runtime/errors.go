@@ -30,6 +30,8 @@ type RecordError struct {
 	// is true.
 	Reason string
 	Err    error
+	// Others says why other records would fail too, and what to check; "" if it seems to be the only one.
+	Others string
 }
 
 // ToleranceExceeded begins the text of a RecordError, as in Kafka Connect 4.3: alerts may search for it.
@@ -40,10 +42,18 @@ func (e *RecordError) Error() string {
 	text := fmt.Sprintf(ToleranceExceeded+": task %s-%d, stage %s, %s: %s; record at %s",
 		e.Connector, e.Task, e.Stage, e.Class, e.Reason, e.Position)
 	if e.Text != "" {
-		return text + ": " + strconv.Quote(e.Text)
+		text += ": " + strconv.Quote(e.Text)
+	} else {
+		text += ContentHint
 	}
-	return text + " (" + keyLogMessages + "=true shows its content)"
+	if e.Others != "" {
+		text += ". " + OthersFailToo + e.Others
+	}
+	return text
 }
+
+// ContentHint is in the text of a RecordError without the content of the record.
+const ContentHint = " (" + keyLogMessages + "=true shows its content)"
 
 // short returns the step and the reason.
 func (e *RecordError) short() string {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -63,6 +64,9 @@ type TaskOptions struct {
 
 	// Warnings were found before the task was created. The task reports them with its own.
 	Warnings []connect.Warning
+	// Worked is set once a record has failed although others succeed. The tasks with one configuration share it, so that a
+	// restarted task still knows; nil for its own.
+	Worked *atomic.Bool
 	// Retried says that the task is restarted automatically. It keeps the warnings about lost data that Metrics has.
 	Retried bool
 	// Offline says that the task is created only to validate its configuration, and will not run.
@@ -151,6 +155,9 @@ const (
 func (o *TaskOptions) setDefaults() {
 	if o.Metrics == nil {
 		o.Metrics = &metrics.Task{}
+	}
+	if o.Worked == nil {
+		o.Worked = &atomic.Bool{}
 	}
 	if o.Memory == nil {
 		o.Memory = &Memory{}

@@ -79,7 +79,7 @@ func (p *pipeline) outlast(f *failure, commit bool, attempt func() *failure) (*f
 		}
 		err := p.errors.hide(f.err, p.batch.Records[max(0, p.index):p.index+1])
 		if connect.IsFatal(f.err) || f.stage == connect.StageTaskPoll { // only a new task reads the record again
-			return nil, fmt.Errorf("%s: %w", f.step(), err)
+			return nil, fmt.Errorf("%s cannot continue, and no record is at fault. %s: %w", f.step(), lastError, err)
 		}
 		p.m.Errors.Add(1)
 		p.waiting(f.step(), err)
@@ -105,6 +105,8 @@ func (f *failure) step() string {
 		return "header.converter"
 	case connect.StageTaskPoll:
 		return "poll"
+	case connect.StageTaskPut:
+		return "the sink's converters"
 	}
 	return connect.SimpleName(f.class)
 }

@@ -71,6 +71,7 @@ func (o *sinkOutput) put(ctx context.Context) error {
 		o.putting = false
 		metrics.Observe(&m.Puts, &m.PutNanos, &m.PutMaxNanos, int64(o.t.o.Now().Sub(start)))
 		if err == nil {
+			o.p.accepted = true
 			tx.written += len(tx.put.Records)
 			o.t.crash("after-produce")
 			return nil
@@ -104,8 +105,10 @@ func (o *sinkOutput) report(_ context.Context, i int, err error) error {
 	if from >= 0 { // a timer that was due at the start has no input record
 		r = &o.p.batch.Records[from]
 	}
-	if re := o.p.errors.handle(r, &failure{stage: connect.StageTaskPut, class: classSinkTask, err: err}, origin, tx); re != nil {
-		return re
+	f := &failure{stage: connect.StageTaskPut, class: classSinkTask, err: err}
+	if re := o.p.errors.handle(r, f, origin, tx); re != nil {
+		o.p.accepted = o.p.accepted || i > 0
+		return o.p.ending(re, f)
 	}
 	return nil
 }

@@ -49,6 +49,10 @@ type pipeline struct {
 	over     <-chan struct{} // closed when a sink has to give up its partitions
 	outage   string          // the subject of the warning about an outage, while it is up
 
+	// delivered says that a record has reached the output, and accepted that a sink has taken one.
+	delivered, accepted bool
+	skipped             int // consecutive records that have failed
+
 	// The current record: index in batch, which is of input in.
 	ctx       context.Context
 	in        *input
@@ -68,6 +72,7 @@ func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pip
 			return nil, err
 		}
 	}
+	p.warnings.Clear(warnAllFail, t.o.Connector) // of the previous run
 	p.chain.begin(p)
 	return p, nil
 }
@@ -77,10 +82,13 @@ func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pip
 func (p *pipeline) record(ctx context.Context, in *input, b *connect.Batch, i int) error {
 	p.ctx, p.in, p.batch, p.index = ctx, in, b, i
 	f := p.attempt()
-	if f == nil {
-		return nil
+	if f != nil {
+		return p.retryRecord(f)
 	}
-	return p.retryRecord(f)
+	if p.skipped > 0 {
+		p.endSkipping()
+	}
+	return nil
 }
 
 // attempt processes the current record once, and rolls everything back if it fails.
@@ -136,8 +144,10 @@ func (p *pipeline) deliver(r *connect.Record) *failure {
 	f := p.output.write(r)
 	if f != nil {
 		p.findTaskError(f)
+		return f
 	}
-	return f
+	p.delivered = true
+	return nil
 }
 
 // findTaskError sets taskError if the record is not to blame for a failure to write it.
@@ -168,6 +178,7 @@ func (p *pipeline) retryRecord(f *failure) error {
 	if re := p.giveUp(f); re != nil {
 		return re
 	}
+	p.countSkipped(f)
 	return nil
 }
 
@@ -180,9 +191,9 @@ func (p *pipeline) giveUp(f *failure) *RecordError {
 	}
 	if f.released != nil {
 		o.rawKey, o.rawValue, o.headers, o.timer = nil, nil, nil, true
-		return p.errors.handle(f.released, f, o, p.tx)
+		return p.ending(p.errors.handle(f.released, f, o, p.tx), f)
 	}
-	return p.errors.handle(&p.batch.Records[p.index], f, o, p.tx)
+	return p.ending(p.errors.handle(&p.batch.Records[p.index], f, o, p.tx), f)
 }
 
 // timerFailed sends the output of a timer to error handling. It returns false if the input record

@@ -24,6 +24,8 @@ type failure struct {
 	released *connect.Record
 	// record is what the step that failed got; nil if it is the input record.
 	record *connect.Record
+	// decoding says that a converter could not read the record, as opposed to writing it.
+	decoding bool
 }
 
 // step is one transform of the chain, with its predicate.

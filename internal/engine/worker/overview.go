@@ -4,6 +4,7 @@ package worker
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,12 +33,14 @@ type Summary struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
 	Class string `json:"class"`
-	// State is FAILED if the connector or one of its tasks has failed, otherwise that of the connector.
+	// State is FAILED or RESTARTING if one of the tasks is, otherwise that of the connector.
 	State string `json:"state"`
 	// Tasks counts the tasks by state.
 	Tasks map[string]int `json:"tasks"`
 	// Error is why the connector or a task has failed, or else the latest error of a record.
 	Error string `json:"error,omitempty"`
+	// Advice is set if a task has stopped at a record.
+	Advice *Advice `json:"advice,omitempty"`
 	// ErrorTime is when the latest record failed, in milliseconds since the epoch.
 	ErrorTime int64 `json:"error_time,omitempty"`
 	// Warnings are the messages of conditions that need attention.
@@ -104,12 +107,13 @@ func (w *Worker) summary(name string, s topics.ConnectorState, a metrics.Activit
 		}
 		out.Tasks[string(st.State)]++
 		if st.State == topics.StateFailed {
-			out.State, failure = string(topics.StateFailed), cmp.Or(failure, st.Trace)
+			failure = cmp.Or(failure, st.Trace)
 		}
 		if st.WorkerID == w.o.ID {
 			w.addReport(&out, id)
 		}
 	}
+	out.State, out.Advice = overallState(out.State, slices.Collect(maps.Keys(out.Tasks))), Advise(failure)
 	for _, warning := range w.connectorWarnings(name) {
 		out.Warnings = append(out.Warnings, warning.Message)
 	}

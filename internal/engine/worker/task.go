@@ -112,7 +112,7 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 			up.Store(true)
 			c.poke()
 		},
-		Retried: t.retried,
+		Retried: t.retried, Worked: c.set.worked,
 	}
 	o.Confirm, o.MayWrite = c.w.fence(c.name, t.id, t.version)
 	if c.w.o.Metrics != nil {

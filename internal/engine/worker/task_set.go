@@ -5,6 +5,7 @@ package worker
 import (
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -22,6 +23,7 @@ type taskSet struct {
 	config   map[string]string
 	resolved map[string]string // config with placeholders resolved
 	ignored  []connect.Warning // settings that have no effect; task 0 reports them
+	worked   *atomic.Bool      // see runtime.TaskOptions
 	err      error             // why placeholders could not be resolved
 }
 
@@ -60,7 +62,7 @@ func (c *connector) runTasks(s topics.ConnectorState) {
 
 // adopt takes the configuration that the tasks were committed with.
 func (c *connector) adopt(s topics.ConnectorState) {
-	c.set = taskSet{version: s.TasksVersion, tasks: len(s.Tasks), config: s.AppliedConfig}
+	c.set = taskSet{version: s.TasksVersion, tasks: len(s.Tasks), config: s.AppliedConfig, worked: &atomic.Bool{}}
 	if c.plugin != nil && maps.Equal(c.config, s.AppliedConfig) {
 		c.set.resolved, c.set.ignored = c.resolved, c.ignored
 		return

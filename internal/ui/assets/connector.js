@@ -62,6 +62,7 @@ export async function connector(main, signal, name) {
     const [all, status, pipeline] = await Promise.all([load(signal), get(`${path}/status`, signal), get(`connectd/v1/${path}/pipeline`, signal).catch(() => null)]);
     const c = all.find((x) => x.name === name);
     if (!c) return;
+    if (status.tasks.some((t) => t.state === 'FAILED')) c.state = 'FAILED'; // the overview may be a moment older
     latest = c;
     const first = written === 0 && c.written > 0; // its topics are known now
     written = c.written;
@@ -94,18 +95,16 @@ function showFailure(box, status, c, edit, config) {
   const failed = [status.connector, ...status.tasks].find((t) => t.state === 'FAILED');
   box.hidden = !failed;
   if (!failed) return;
-  // To tolerate a schema that the registry refuses would skip every further record.
-  const record = failed.trace?.includes('Tolerance exceeded in error handler') && !failed.trace.includes('Schema being registered is incompatible');
-  const key = `${failed.trace}${failed.connectd_next_restart}`;
+  const skip = c.advice?.skip ?? false;
+  const key = `${failed.trace}${failed.connectd_next_restart}${c.advice?.text}`;
   if (box.dataset.key === key) return;
   box.dataset.key = key;
   const next = failed.connectd_next_restart;
-  const advice = record
-    ? 'It stopped at a record that it cannot process, and would begin with the same record again. Change the configuration below, or let it skip such records.'
+  const advice = skip ? 'Change the configuration below, or let it skip such records.'
     : next ? `It is restarted automatically at ${new Date(next).toLocaleTimeString()}.` : 'Fix the cause or the configuration below, then restart the connector.';
   const queue = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': config['errors.deadletterqueue.topic.name'] ?? `${c.name}-errors`, 'errors.deadletterqueue.context.headers.enable': 'true' };
-  fill(box, h('p', { class: 'reason' }, c.error ?? plain(failed.trace ?? 'The worker gives no reason.')), h('p', {}, advice),
-    h('div', { class: 'bar' }, record && h('button', { onclick: () => edit.add(queue) }, 'Send failed records to a topic'),
+  fill(box, h('p', { class: 'reason' }, c.error ?? plain(failed.trace ?? 'The worker gives no reason.')), c.advice && h('p', {}, c.advice.text), h('p', {}, advice),
+    h('div', { class: 'bar' }, skip && h('button', { onclick: () => edit.add(queue) }, 'Send failed records to a topic'),
       h('button', { onclick: () => edit.focus() }, 'Edit the configuration')));
 }
 
