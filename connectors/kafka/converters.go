@@ -28,15 +28,16 @@ func validateTarget(plugins *connect.Plugins, c connect.Config) connect.ConfigEr
 		errs = append(errs, e)
 	}
 	for _, key := range []string{targetKeyConv, targetValConv} {
-		_, err := newConverter(plugins, c, key)
+		_, err := newConverter(plugins, c, key, connect.ConverterContext{})
 		check(key, err)
 	}
-	_, err := newHeaderConverter(plugins, c)
+	_, err := newHeaderConverter(plugins, c, nil)
 	check(targetHeadConv, err)
 	return errs
 }
 
-func newConverter(plugins *connect.Plugins, c connect.Config, key string) (connect.Converter, error) {
+// newConverter creates the converter of a setting. task has what the converter gets from the task, if there is one.
+func newConverter(plugins *connect.Plugins, c connect.Config, key string, task connect.ConverterContext) (connect.Converter, error) {
 	p := plugins.Converter(c.String(key))
 	if p == nil || p.New == nil {
 		return nil, errNoConverter
@@ -45,10 +46,11 @@ func newConverter(plugins *connect.Plugins, c connect.Config, key string) (conne
 	if len(errs) > 0 {
 		return nil, errs
 	}
-	return p.New(connect.ConverterContext{Key: key == targetKeyConv, Config: cfg})
+	task.Key, task.Config = key == targetKeyConv, cfg
+	return p.New(task)
 }
 
-func newHeaderConverter(plugins *connect.Plugins, c connect.Config) (connect.HeaderConverter, error) {
+func newHeaderConverter(plugins *connect.Plugins, c connect.Config, warnings *connect.Warnings) (connect.HeaderConverter, error) {
 	for i := range plugins.Converters {
 		p := &plugins.Converters[i]
 		if p.NewHeader == nil || !p.Matches(connect.KindHeaderConverter, c.String(targetHeadConv)) {
@@ -58,7 +60,7 @@ func newHeaderConverter(plugins *connect.Plugins, c connect.Config) (connect.Hea
 		if len(errs) > 0 {
 			return nil, errs
 		}
-		return p.NewHeader(connect.ConverterContext{Config: cfg})
+		return p.NewHeader(connect.ConverterContext{Config: cfg, Warnings: warnings})
 	}
 	return nil, errNoConverter
 }

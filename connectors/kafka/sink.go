@@ -89,13 +89,14 @@ func (s *sinkTask) Start(ctx context.Context, t connect.SinkTaskContext) error {
 	s.t, s.preserve, s.template = t, t.Config.Bool(preserveKey), t.Config.String(topicKey)
 	s.sets, s.counts, s.toNames = map[kafka.TopicPartition][]kafka.Record{}, map[string]int32{}, map[string]string{}
 	var err error
-	if s.keys, err = newConverter(s.plugins, t.Config, targetKeyConv); err != nil {
+	task := connect.ConverterContext{Log: t.Log, Warnings: t.Warnings, Stopping: ctx}
+	if s.keys, err = newConverter(s.plugins, t.Config, targetKeyConv, task); err != nil {
 		return fmt.Errorf("%s: %w", targetKeyConv, err)
 	}
-	if s.vals, err = newConverter(s.plugins, t.Config, targetValConv); err != nil {
+	if s.vals, err = newConverter(s.plugins, t.Config, targetValConv, task); err != nil {
 		return fmt.Errorf("%s: %w", targetValConv, err)
 	}
-	if s.headers, err = newHeaderConverter(s.plugins, t.Config); err != nil {
+	if s.headers, err = newHeaderConverter(s.plugins, t.Config, t.Warnings); err != nil {
 		return fmt.Errorf("%s: %w", targetHeadConv, err)
 	}
 	settings, _, err := clientSettings(t.Config, targetPrefix, t.Kafka)
