@@ -65,6 +65,8 @@ type SourcePlugin struct {
 	TranslateOffset func(c Config, p Position, translate OffsetTranslator) (Position, error)
 	// Probe checks the configuration against external systems, such as a server or a file. It is optional.
 	Probe func(ctx context.Context, c Config) ConfigErrors
+	// Resources declares what the connector uses exclusively or leaves in other systems. It is optional.
+	Resources *Resources
 	// Doctor writes the report of `connectd doctor`, which otherwise shows the errors of Probe:
 	// what it found and how to fix it. It must not change anything. The secrets in props are
 	// resolved. fatal means that the connector would not start or would lose data. It is optional.
@@ -96,6 +98,7 @@ type SinkPlugin struct {
 	// cheap. The engine then flushes whenever the task has caught up with its topics, and once a second otherwise.
 	HoldsOutput bool
 	Probe       func(ctx context.Context, c Config) ConfigErrors
+	Resources   *Resources
 }
 
 // TransformContext is what the engine passes to a new transform or predicate.

@@ -50,8 +50,9 @@ func SinkPlugin() connect.SinkPlugin {
 		New: func() connect.Connector {
 			return &connector{single: func(c connect.Config) bool { return c.Bool(exactlyOnceKey) }}
 		},
-		NewTask: func() connect.SinkTask { return &sinkTask{stdout: os.Stdout} },
-		Probe:   probeSink,
+		NewTask:   func() connect.SinkTask { return &sinkTask{stdout: os.Stdout} },
+		Probe:     probeSink,
+		Resources: &connect.Resources{List: sinkResources},
 	}
 }
 

@@ -9,6 +9,7 @@
 //
 //	settings   the configuration, parsed once: filters, masks, names; opens no connection
 //	server     sessions, the replication slot, the publication, identity and timeline of the server
+//	resources  the slot and the publications as resources: who uses them, and how they are dropped
 //	offset     the source offset: position in the stream, progress of snapshots, signals to handle
 //	stream     the goroutine that reads the replication connection, and its queue
 //	table      how the rows of a table become records: schemas, key, topic

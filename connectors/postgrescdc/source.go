@@ -9,6 +9,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/resources"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
@@ -28,8 +29,9 @@ func Plugin() connect.SourcePlugin {
 			p.Offset, err = offset.TranslateSignals(p.Offset, translate)
 			return p, err
 		},
-		Probe:  preflight.Probe,
-		Doctor: preflight.Doctor,
+		Probe:     preflight.Probe,
+		Doctor:    preflight.Doctor,
+		Resources: resources.Declare(),
 	}
 }
 

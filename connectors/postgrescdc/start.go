@@ -3,6 +3,7 @@
 package postgrescdc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/resources"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/snapshot"
@@ -64,6 +66,9 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	err = repairOffset(ctx, t.s, repl, stored)
 	if err == nil {
 		err = t.gap
+	}
+	if server.IsGap(err) && t.stream == nil { // a new snapshot, and the advice to take one, would harm another user of the slot
+		err = cmp.Or(resources.CheckSlotFree(ctx, t.s, conn.PgConn(), t.identity), err)
 	}
 	if err != nil {
 		if err = t.confirmGap(ctx, err); !server.IsGap(err) || !t.wantsData(true) {

@@ -19,6 +19,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/resources"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/signals"
@@ -178,6 +179,9 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 	tables, err := server.CapturedTables(ctx, t.s, conn.PgConn())
 	if err == nil {
 		err = t.guard(tables)
+	}
+	if err == nil && stored == nil && !t.dryRun {
+		err = resources.CheckSlotFree(ctx, t.s, conn.PgConn(), t.identity)
 	}
 	if err == nil {
 		err = t.preflight(ctx, conn, tables, stored)

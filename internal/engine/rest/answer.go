@@ -34,6 +34,9 @@ func answer(w http.ResponseWriter, result any, err error) {
 	if r.location != "" {
 		w.Header().Set("Location", r.location)
 	}
+	if r.notice != "" {
+		w.Header().Set("Connectd-Notice", r.notice)
+	}
 	if r.etag != "" {
 		w.Header().Set("ETag", r.etag)
 	}

@@ -44,10 +44,6 @@ func getConnector(_ context.Context, h Herder, r *http.Request) (any, error) {
 	return h.Info(r.PathValue("name"))
 }
 
-func deleteConnector(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	return &reply{status: http.StatusNoContent}, h.Delete(ctx, r.PathValue("name"), conditions(r)...)
-}
-
 func getConfig(_ context.Context, h Herder, r *http.Request) (any, error) {
 	info, err := h.Info(r.PathValue("name"))
 	return &reply{status: http.StatusOK, etag: etag(info), body: info.Config}, err

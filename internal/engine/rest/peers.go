@@ -27,7 +27,7 @@ import (
 // response.http.headers.config are added by the worker that the client is connected to.
 var (
 	forwardedHeaders = []string{"Authorization", "Accept", "Content-Type", "If-Match", "If-None-Match"}
-	returnedHeaders  = []string{"Content-Type", "ETag", "Location", "Retry-After", "WWW-Authenticate", "X-Content-Type-Options"}
+	returnedHeaders  = []string{"Connectd-Notice", "Content-Type", "ETag", "Location", "Retry-After", "WWW-Authenticate", "X-Content-Type-Options"}
 )
 
 // peers sends requests to the other workers of the group.

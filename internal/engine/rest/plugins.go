@@ -25,7 +25,7 @@ func (s *Server) root(context.Context, Herder, *http.Request) (any, error) {
 	}{s.o.Version, s.o.Commit, *s.clusterID.Load()}, nil
 }
 
-func (s *Server) health(_ context.Context, h Herder, _ *http.Request) (any, error) {
+func (s *Server) health(ctx context.Context, h Herder, _ *http.Request) (any, error) {
 	type body struct {
 		Status  string `json:"status"`
 		Message string `json:"message"`
@@ -35,12 +35,13 @@ func (s *Server) health(_ context.Context, h Herder, _ *http.Request) (any, erro
 	if h == nil {
 		return &reply{status: http.StatusServiceUnavailable, body: body{"starting", "Worker is still starting up.", nil}}, nil
 	}
+	warnings := callerOf(ctx).visibleWarnings(s.o.Warnings.List())
 	if err := h.Health(); err != nil {
 		// 500 and the first sentence are those of Kafka Connect 4.3.1 (RootResource, WorkerStatus).
 		message := "Worker was unable to handle this request and may be unable to handle other requests. " + err.Error()
-		return &reply{status: http.StatusInternalServerError, body: body{"unhealthy", message, s.o.Warnings.List()}}, nil
+		return &reply{status: http.StatusInternalServerError, body: body{"unhealthy", message, warnings}}, nil
 	}
-	return body{"healthy", "Worker has completed startup and is ready to handle requests.", s.o.Warnings.List()}, nil
+	return body{"healthy", "Worker has completed startup and is ready to handle requests.", warnings}, nil
 }
 
 // listPlugins returns the sinks and sources, or all plugins if connectorsOnly=false, in the order of

@@ -30,7 +30,9 @@ type action struct {
 type reply struct {
 	status         int
 	location, etag string
-	body           any
+	// notice is the header Connectd-Notice, for responses that cannot have a body.
+	notice string
+	body   any
 }
 
 // route sets up the routes. This is the whole API. docs/reference/security.md describes the rights.
@@ -66,6 +68,10 @@ func (s *Server) route() {
 		"/connectd/v1/connectors/{name}/pipeline":     {"GET": {read, anyWorker, s.getPipeline}},
 		"/connectd/v1/connectors/{name}/replay":       {"GET": {read, anyWorker, getReplayed}, "POST": {change, leader, postReplay}},
 		"/connectd/v1/connectors/{name}/tap":          {"GET": {records, anyWorker, s.tap}},
+		"/connectd/v1/leftovers":                      {"GET": {read, anyWorker, getLeftovers}},
+		"/connectd/v1/leftovers/{name}":               {"GET": {read, anyWorker, getLeftovers}, "DELETE": {change, leader, dismissLeftovers}},
+		"/connectd/v1/leftovers/{name}/drop":          {"POST": {change, leader, dropLeftovers}},
+		"/connectd/v1/topics/{topic}":                 {"DELETE": {change, anyWorker, deleteTopic}},
 		"/connectd/v1/topics":                         {"GET": {read, anyWorker, getAllTopics}},
 		"/connectd/v1/topics/{topic}/records":         {"GET": {records, anyWorker, getRecords}, "POST": {change, anyWorker, postRecords}},
 	}

@@ -34,6 +34,11 @@ type Herder interface {
 	Put(ctx context.Context, name string, config map[string]string, conditions ...worker.Condition) (info worker.Info, created bool, err error)
 	Patch(ctx context.Context, name string, patch map[string]*string, conditions ...worker.Condition) (worker.Info, error)
 	Delete(ctx context.Context, name string, conditions ...worker.Condition) error
+	HasLeft(name string) bool
+	Leftovers(ctx context.Context, name string) ([]worker.Leftover, error)
+	DropLeftovers(ctx context.Context, name string) (worker.Dropped, error)
+	DismissLeftovers(ctx context.Context, name string) error
+	DeleteTopic(ctx context.Context, topic string) error
 	SetTarget(ctx context.Context, name string, target topics.Target) error
 	Restart(ctx context.Context, r topics.Restart) (worker.Status, error)
 	RestartTask(ctx context.Context, name string, task int) error

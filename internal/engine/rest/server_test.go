@@ -38,6 +38,8 @@ func (h *herder) ask(format string, args ...any) {
 	h.asked = append(h.asked, fmt.Sprintf(format, args...))
 }
 
+func (h *herder) HasLeft(string) bool { return false }
+
 func (h *herder) Health() error { return h.err }
 
 // Leader and Owner return this worker, as in a group with one member.

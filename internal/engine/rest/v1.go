@@ -94,3 +94,13 @@ func postRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	}
 	return &reply{status: http.StatusNoContent}, h.Write(ctx, r.PathValue("topic"), body)
 }
+
+func deleteTopic(ctx context.Context, h Herder, r *http.Request) (any, error) {
+	if err := callerOf(ctx).check(change, allConnectors); err != nil { // only topics without a connector can be deleted
+		return nil, err
+	}
+	if err := h.Sync(ctx); err != nil { // the leader may just have created or deleted a connector
+		return nil, err
+	}
+	return &reply{status: http.StatusNoContent}, h.DeleteTopic(ctx, r.PathValue("topic"))
+}

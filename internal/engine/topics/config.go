@@ -84,6 +84,7 @@ type Config struct {
 	targets    map[string]Target // can be written before their connector
 	fencings   map[string]fencing
 	deferred   map[string]map[int]map[string]string // task configurations that may not be committed yet
+	leftovers  map[string]Leftover                  // by id
 	session    sessionKeys
 }
 
@@ -99,7 +100,7 @@ var ErrNotLeader = errors.New("another worker is the leader of the group")
 func emptyConfig(o ConfigOptions) *Config {
 	return &Config{
 		warnings: warningsOf(o.Options), changed: o.Changed, restart: o.Restart, connectors: map[string]*ConnectorState{}, targets: map[string]Target{},
-		fencings: map[string]fencing{}, deferred: map[string]map[int]map[string]string{},
+		leftovers: map[string]Leftover{}, fencings: map[string]fencing{}, deferred: map[string]map[int]map[string]string{},
 		session: sessionKeys{now: o.Now},
 	}
 }
@@ -193,18 +194,18 @@ func (c *Config) put(ctx context.Context, rs ...kafka.Record) error {
 
 // PutConnector writes a connector configuration. If target is not empty, it is written first, so that no
 // worker starts a connector that is created as stopped.
-func (c *Config) PutConnector(ctx context.Context, name string, config map[string]string, target Target) error {
+func (c *Config) PutConnector(ctx context.Context, name string, config map[string]string, target Target, left ...Leftover) error {
 	var rs []kafka.Record
 	if target != "" {
 		rs = append(rs, targetRecord(name, target))
 	}
-	return c.put(ctx, append(rs, kafka.Record{Key: []byte(connectorPrefix + name), Value: propertiesJSON(config)})...)
+	return c.putLeaving(ctx, left, append(rs, kafka.Record{Key: []byte(connectorPrefix + name), Value: propertiesJSON(config)})...)
 }
 
 // DeleteConnector writes the tombstones of a connector. As in Kafka Connect, its task records remain; they
 // are ignored without a connector.
-func (c *Config) DeleteConnector(ctx context.Context, name string) error {
-	return c.put(ctx, kafka.Record{Key: []byte(connectorPrefix + name)}, kafka.Record{Key: []byte(targetPrefix + name)})
+func (c *Config) DeleteConnector(ctx context.Context, name string, left ...Leftover) error {
+	return c.putLeaving(ctx, left, kafka.Record{Key: []byte(connectorPrefix + name)}, kafka.Record{Key: []byte(targetPrefix + name)})
 }
 
 // PutTarget writes a target state.

@@ -98,6 +98,9 @@ func (c *Config) applyKey(key string, value []byte, offset int64) (connector str
 	if rest, ok := strings.CutPrefix(key, taskPrefix); ok {
 		return "", c.applyTask(rest, value)
 	}
+	if id, ok := strings.CutPrefix(key, leftoverPrefix); ok {
+		return c.applyLeftover(id, value, offset)
+	}
 	if key == sessionKey {
 		return "", c.applySessionKey(value)
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
@@ -75,6 +76,27 @@ func (w *Worker) Write(ctx context.Context, topic string, n browse.NewRecords) e
 		return err
 	}
 	return w.topicProblem(ctx, "write to", topic, browse.Write(ctx, w.o.Cluster, topic, n))
+}
+
+// DeleteTopic deletes a topic that neither the worker nor a connector uses.
+func (w *Worker) DeleteTopic(ctx context.Context, topic string) error {
+	if err := w.writable(topic); err != nil {
+		return err
+	}
+	if strings.HasPrefix(topic, "_") || slices.Contains(w.o.OwnTopics, topic) {
+		return &Problem{403, "Topic " + topic + " is an internal topic of the brokers or of a service such as the schema registry."}
+	}
+	for _, name := range w.config.Names() {
+		s, _ := w.config.Connector(name)
+		named := slices.Concat(aliases(s.Config["topics"]), []string{s.Config["topic"], s.Config["errors.deadletterqueue.topic.name"]})
+		if slices.Contains(slices.Concat(named, w.status.Topics(name), w.internalTopics(name, s)), topic) {
+			return conflict("Connector %s uses topic %s: delete the connector first", name, topic)
+		}
+	}
+	if _, err := w.o.Cluster.Topic(ctx, topic); err != nil {
+		return w.topicProblem(ctx, "delete", topic, err)
+	}
+	return w.topicProblem(ctx, "delete", topic, w.o.Cluster.DeleteTopic(ctx, topic))
 }
 
 // topicProblem returns an error with its status; nil for nil.

@@ -51,7 +51,8 @@ func (w *Worker) info(name string, s topics.ConnectorState) Info {
 // Create creates a connector with an initial target state; "" is STARTED. Initial offsets replace those of an earlier
 // connector of this name, together with its state.
 func (w *Worker) Create(ctx context.Context, name string, config map[string]string, target topics.Target, initial ...connect.Position) (Info, error) {
-	if err := w.probed(ctx, name, config); err != nil {
+	// A connector that gets offsets, now or while it is stopped, may be the successor of whoever uses its resources.
+	if err := w.probed(ctx, name, config, len(initial) == 0 && target != topics.Stopped); err != nil {
 		return Info{}, err
 	}
 	name = strings.TrimSpace(name)
@@ -66,6 +67,11 @@ func (w *Worker) Create(ctx context.Context, name string, config map[string]stri
 	if _, exists := w.config.Connector(name); exists {
 		return Info{}, conflict("Connector %s already exists", name)
 	}
+	release, err := w.reserve(ctx, config)
+	if err != nil {
+		return Info{}, err
+	}
+	defer release()
 	if target == "" {
 		target = topics.Started
 	}
@@ -74,7 +80,7 @@ func (w *Worker) Create(ctx context.Context, name string, config map[string]stri
 			return Info{}, err
 		}
 	}
-	if err := w.config.PutConnector(ctx, name, config, target); err != nil {
+	if err := w.config.PutConnector(ctx, name, config, target, w.leaving(name, nil, config)...); err != nil {
 		return Info{}, notWritten(err)
 	}
 	return w.written(name, topics.ConnectorState{Config: config}), nil
@@ -129,7 +135,7 @@ func refusal(infos *ConfigInfos) error {
 
 // Put creates a connector or replaces its configuration.
 func (w *Worker) Put(ctx context.Context, name string, config map[string]string, conditions ...Condition) (info Info, created bool, err error) {
-	if err := w.probed(ctx, name, config); err != nil {
+	if err := w.probed(ctx, name, config, true); err != nil {
 		return Info{}, false, err
 	}
 	defer w.changes.lock(name)()
@@ -151,7 +157,12 @@ func (w *Worker) put(ctx context.Context, name string, config map[string]string,
 		return Info{}, err
 	}
 	if !exists || !maps.Equal(old.Config, config) {
-		if err := w.config.PutConnector(ctx, name, config, ""); err != nil {
+		release, err := w.reserve(ctx, config)
+		if err != nil {
+			return Info{}, err
+		}
+		defer release()
+		if err := w.config.PutConnector(ctx, name, config, "", w.leaving(name, old.Config, config)...); err != nil {
 			return Info{}, notWritten(err)
 		}
 	}
@@ -161,7 +172,7 @@ func (w *Worker) put(ctx context.Context, name string, config map[string]string,
 
 // Patch changes some settings; nil removes one, or, if its name ends with a dot, all that begin with it.
 func (w *Worker) Patch(ctx context.Context, name string, patch map[string]*string, conditions ...Condition) (Info, error) {
-	if err := w.probed(ctx, name, w.patched(name, patch)); err != nil {
+	if err := w.probed(ctx, name, w.patched(name, patch), true); err != nil {
 		return Info{}, err
 	}
 	defer w.changes.lock(name)()
@@ -193,8 +204,8 @@ func (w *Worker) mask(config map[string]string) map[string]string {
 	return masksOf(w.o.Plugins, config).config(config)
 }
 
-// Delete deletes a connector and waits for its tasks to stop. Its offsets are kept. Requests for other
-// connectors are not blocked meanwhile.
+// Delete deletes a connector and waits for its tasks to stop. Its offsets and resources are kept. Requests for
+// other connectors are not blocked meanwhile.
 func (w *Worker) Delete(ctx context.Context, name string, conditions ...Condition) error {
 	ended, err := w.forget(ctx, name, conditions)
 	if err != nil {
@@ -214,7 +225,7 @@ func (w *Worker) forget(ctx context.Context, name string, conditions []Condition
 		return nil, err
 	}
 	ended = w.removal(name)
-	if err := w.config.DeleteConnector(ctx, name); err != nil {
+	if err := w.config.DeleteConnector(ctx, name, w.leaving(name, s.Config, nil)...); err != nil {
 		return nil, notWritten(err)
 	}
 	return ended, nil
@@ -306,10 +317,14 @@ func (w *Worker) Validate(ctx context.Context, plugin string, config map[string]
 	if errors.As(err, &p) {
 		return nil, internal("org.apache.kafka.connect.runtime.rest.errors.BadRequestException: %s", p.Message)
 	}
-	if err == nil && infos.ErrorCount == 0 {
-		w.probe(ctx, infos, config)
+	if err != nil {
+		return nil, err
 	}
-	return infos, err
+	if infos.ErrorCount == 0 {
+		w.probe(ctx, infos, config, true)
+	}
+	infos.Suggestions = w.suggestions(config)
+	return infos, nil
 }
 
 // sameConnector reports whether the plugin in the request path is the class of the configuration.

@@ -66,6 +66,8 @@ type Options struct {
 	Config   topics.ConfigOptions
 	Offsets  topics.Options
 	Status   topics.Options
+	// OwnTopics are further topics of the process, which cannot be deleted through it.
+	OwnTopics []string
 	// StateDir is the directory of local state stores.
 	StateDir string
 	// StandbyInterval is how often standby copies of state are brought up to date; zero means every 5 s.

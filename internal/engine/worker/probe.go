@@ -12,8 +12,8 @@ import (
 
 // probed rejects a new configuration with which the connector would fail to start, according to the
 // plugin's Probe. Since that may connect to other systems, it is called without a lock. Validation
-// errors are left to check, which runs afterwards.
-func (w *Worker) probed(ctx context.Context, name string, config map[string]string) error {
+// errors are left to check, which runs afterwards. strangers is that of conflicts.
+func (w *Worker) probed(ctx context.Context, name string, config map[string]string, strangers bool) error {
 	old, exists := w.config.Connector(strings.TrimSpace(name))
 	config = maps.Clone(config)
 	config["name"] = strings.TrimSpace(name)
@@ -25,7 +25,7 @@ func (w *Worker) probed(ctx context.Context, name string, config map[string]stri
 	if err != nil || infos.ErrorCount > 0 {
 		return nil
 	}
-	w.probe(ctx, infos, config)
+	w.probe(ctx, infos, config, strangers)
 	return refusal(infos)
 }
 
@@ -61,8 +61,11 @@ func (w *Worker) patched(name string, patch map[string]*string) map[string]strin
 	return config
 }
 
-// probe adds the errors found by the plugin's Probe to a validation result without errors.
-func (w *Worker) probe(ctx context.Context, infos *ConfigInfos, config map[string]string) {
+// probe adds conflicts over resources and the errors found by the plugin's Probe to a validation result without errors.
+func (w *Worker) probe(ctx context.Context, infos *ConfigInfos, config map[string]string, strangers bool) {
+	if infos.addConflicts(w.conflicts(ctx, config, strangers)); infos.ErrorCount > 0 {
+		return
+	}
 	resolved, err := w.o.Providers.Resolve(config)
 	if err != nil {
 		return

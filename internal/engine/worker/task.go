@@ -216,7 +216,7 @@ func (c *connector) taskEnded(e taskEnd) {
 		t.back = backoff.Retries{} // it was running well; a slow failure, such as a timeout, does not count
 	}
 	var record *runtime.RecordError
-	t.retryAt = rule.next(&t.back, now, errors.As(e.err, &record))
+	t.retryAt = rule.next(&t.back, now, errors.As(e.err, &record) || errors.Is(e.err, connect.ErrResourceInUse))
 	c.writeTaskStatus(t)
 }
 

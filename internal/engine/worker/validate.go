@@ -50,6 +50,10 @@ type ConfigInfos struct {
 	Configs    []ConfigInfo `json:"configs"`
 	// Warnings are messages about settings that have no effect, with the nearest valid name.
 	Warnings []string `json:"connectd_config_warnings,omitempty"`
+	// Conflicts are the errors and warnings about resources that others use, such as a replication slot.
+	Conflicts []Conflict `json:"connectd_conflicts,omitempty"`
+	// Suggestions are settings that give a new connector resources of its own.
+	Suggestions map[string]string `json:"connectd_suggestions,omitempty"`
 	// ignored are the settings without effect that the task should report as warnings.
 	ignored []connect.Warning
 }

@@ -36,6 +36,10 @@ type Worker struct {
 
 	// changes serializes operations that read and modify the configuration of a connector.
 	changes nameLocks
+	// resources serializes operations that take or drop a resource in another system.
+	resources nameLocks
+	claims    claimCache
+	watched   resourceWatch
 
 	mu         sync.Mutex
 	connectors map[string]*connector
@@ -60,6 +64,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 		o.NewTask = func(t runtime.TaskOptions) (TaskRunner, error) { return runtime.NewTask(t) }
 	}
 	w := &Worker{o: o, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{}, failed: make(chan error, 1), regrouped: make(chan struct{}, 1)}
+	w.watched.pokes, w.watched.seen = make(chan struct{}, 1), map[string]seenLeftover{}
 	if err := w.open(ctx); err != nil {
 		w.close()
 		w.leave()
@@ -83,7 +88,10 @@ func (w *Worker) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.o.Config.Changed = func(name string) { w.wake(name, nil) }
+	w.o.Config.Changed = func(name string) {
+		w.wake(name, nil)
+		w.watched.poke()
+	}
 	w.o.Config.Restart = func(r topics.Restart) { w.wake(r.Connector, &r) }
 	var wg sync.WaitGroup
 	errs := make([]error, 3)
@@ -128,7 +136,7 @@ func (w *Worker) open(ctx context.Context) error {
 		defer close(done)
 		w.keepSessionKey(keeping)
 	}()
-	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby())
+	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby(), w.watchResources())
 	return w.importOffsets(ctx, offsets)
 }
 

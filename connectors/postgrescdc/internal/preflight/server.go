@@ -167,8 +167,8 @@ func (p *inspection) checkSlot() {
 	case p.slot.Status == "unreserved":
 		p.warn("the replication slot "+name+" will be lost at the next checkpoint", "it retains more WAL than max_slot_wal_keep_size allows: start the connector, or raise the limit if the disk has room", p.slot.MoreWALSQL())
 	case p.slot.Active:
-		p.warn(fmt.Sprintf("the replication slot %s is in use by process %d", name, p.slot.PID),
-			"a slot can have only one consumer. This is expected while the connector runs; two connectors need two slots", fmt.Sprintf("SELECT pg_terminate_backend(%d);", p.slot.PID))
+		p.warn("the replication slot "+name+" is in use by "+p.slot.User(),
+			"this is expected while this connector runs. If that is another consumer, set another slot.name: two that share a slot take changes away from each other", "")
 	}
 	p.checkFailover()
 }

@@ -63,10 +63,10 @@ func TestSlotInUseIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := matching(check(t, s), "is in use by process "+strconv.Itoa(int(conn.PID())))
-	if f == nil || f.Fatal {
+	if f == nil || f.Fatal || f.SQL != "" { // SQL could only harm the consumer
 		t.Fatalf("unexpected finding %+v", f)
 	}
-	srv.MustExec(t, g.db, f.SQL)
+	server.CloseConn(conn)
 	testkit.Eventually(t, "the finding is gone", func() bool { return matching(check(t, s), "is in use") == nil })
 }
 

@@ -28,6 +28,14 @@ func ManageSQL(name string) string {
 	return "COMMENT ON PUBLICATION " + settings.QuoteIdent(name) + " IS " + settings.QuoteLiteral(managedComment+" connectors may alter this publication")
 }
 
+// CreatedComment is the comment on publications that a connector has created, the only ones that may be dropped with it.
+const CreatedComment = managedComment + " created by a connector; connectors may alter this publication"
+
+// createdSQL returns the statement that marks a new publication.
+func createdSQL(name string) string {
+	return "COMMENT ON PUBLICATION " + settings.QuoteIdent(name) + " IS " + settings.QuoteLiteral(CreatedComment)
+}
+
 // Managed reports whether connectors may alter the publication.
 func (f *Publication) Managed() bool {
 	return !f.Standby && (f.name == defaultPublication || strings.HasPrefix(f.Comment, managedComment))
@@ -76,4 +84,9 @@ func LockPublications(ctx context.Context, conn *pgconn.PgConn) (unlock func(), 
 			_ = Run(context.WithoutCancel(ctx), conn, "SELECT pg_catalog.pg_advisory_unlock_shared("+publicationLock+")")
 		}
 	}, nil
+}
+
+// ExcludeNewReaders waits for the tasks that hold LockPublications, and blocks further ones until the connection ends.
+func ExcludeNewReaders(ctx context.Context, conn *pgconn.PgConn) error {
+	return Wrap("lock publications", Run(ctx, conn, "SET lock_timeout = '10s'; SELECT pg_catalog.pg_advisory_lock("+publicationLock+")"))
 }

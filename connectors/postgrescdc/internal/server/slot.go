@@ -122,7 +122,7 @@ func CheckSlotOffset(s *settings.Settings, slot *SlotState, start lsn) error {
 	case slot.Lost():
 		return Gap("check offset: the replication slot %q is lost (%s): %s", name, slot.State(), slot.Reason())
 	case start < lsn(slot.Confirmed):
-		return Gap("check offset: the replication slot %q is at %s, past the stored offset %s: it was advanced or recreated, or another consumer uses it, which needs a slot of its own", name, lsn(slot.Confirmed), start)
+		return Gap("check offset: the replication slot %q is at %s, past the stored offset %s: it was advanced or recreated, or another consumer uses it (then set another slot.name before anything else)", name, lsn(slot.Confirmed), start)
 	}
 	return CheckSlotUsable(s, slot)
 }

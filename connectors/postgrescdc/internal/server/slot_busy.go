@@ -57,18 +57,24 @@ func AwaitReady(ctx context.Context, conn *pgconn.PgConn) error {
 	}
 }
 
-// holder describes the connection that uses a slot, as far as the user may see it.
+// User describes the connection that uses the slot, as far as the user may see it.
+func (s *SlotState) User() string {
+	text := fmt.Sprintf("process %d", s.PID)
+	if s.Application != "" {
+		text += ", application " + settings.QuoteLiteral(s.Application)
+	}
+	if s.Client != "" {
+		text += ", from " + s.Client
+	}
+	return text
+}
+
+// holder is User, with what the application name suggests.
 func holder(s *settings.Settings, slot *SlotState) string {
 	if !slot.Active {
 		return "the slot is free now"
 	}
-	text := fmt.Sprintf("process %d", slot.PID)
-	if slot.Application != "" {
-		text += ", application " + settings.QuoteLiteral(slot.Application)
-	}
-	if slot.Client != "" {
-		text += ", from " + slot.Client
-	}
+	text := slot.User()
 	if sessionOf(s, slot.Application) {
 		text += ": another task with the same topic.prefix, or a previous connection of this task that the server has not closed yet"
 	}
@@ -98,8 +104,8 @@ func (s *SlotState) fill(r Row) error {
 	return nil
 }
 
-// retained is the WAL that the server retains for the slot, in bytes; 0 if the slot is lost.
-func (s *SlotState) retained() uint64 {
+// Retained is the WAL that the server retains for the slot, in bytes; 0 if the slot is lost.
+func (s *SlotState) Retained() uint64 {
 	if s.Restart == 0 || s.End < s.Restart {
 		return 0
 	}

@@ -34,7 +34,10 @@ func MarkSession(ctx context.Context, conn *pgconn.PgConn, identity string) erro
 }
 
 // previousSQL ends the session that uses a slot if it has the advisory lock.
-const previousSQL = `SELECT s.active_pid, pg_catalog.pg_terminate_backend(s.active_pid) FROM pg_catalog.pg_replication_slots s
+const previousSQL = `SELECT s.active_pid, pg_catalog.pg_terminate_backend(s.active_pid)` + markedSlotSQL
+
+// markedSlotSQL selects a slot whose session has the advisory lock.
+const markedSlotSQL = ` FROM pg_catalog.pg_replication_slots s
  WHERE s.slot_name = %s AND EXISTS (SELECT FROM pg_catalog.pg_locks l WHERE l.pid = s.active_pid AND l.locktype = 'advisory' AND l.objsubid = 1
  AND l.classid::bigint << 32 | l.objid::bigint = %d)`
 
@@ -52,4 +55,10 @@ func EndPreviousSession(ctx context.Context, s *settings.Settings, conn *pgconn.
 	case len(rows) > 0:
 		log.Info("ended the session of the worker that ran this task before, since it still used the replication slot", "slot", s.Slot.Name, "pid", rows[0].Text(0))
 	}
+}
+
+// UsesSlot reports whether a session of the task uses the slot.
+func UsesSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, identity string) (bool, error) {
+	rows, err := RowsOf(ctx, conn, fmt.Sprintf("SELECT 1"+markedSlotSQL, settings.QuoteLiteral(s.Slot.Name), lockKey(identity)))
+	return len(rows) > 0, Wrap("look up the user of the replication slot", err)
 }

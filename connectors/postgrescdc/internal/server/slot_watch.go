@@ -157,7 +157,7 @@ func (w *SlotWatch) WarnOfStatus(slot *SlotState) {
 
 // MoreWALSQL lets slots retain at least twice as much WAL as this one does. Without any limit they could fill the disk.
 func (s *SlotState) MoreWALSQL() string {
-	return fmt.Sprintf("ALTER SYSTEM SET max_slot_wal_keep_size = '%dGB';\nSELECT pg_reload_conf();", 2*s.retained()>>30+1)
+	return fmt.Sprintf("ALTER SYSTEM SET max_slot_wal_keep_size = '%dGB';\nSELECT pg_reload_conf();", 2*s.Retained()>>30+1)
 }
 
 // Values of wal_status, and SlotMissing for a slot that does not exist.
@@ -182,7 +182,7 @@ func (l *SlotStatus) Metrics() []connect.Metric {
 		return out
 	}
 	out = append(out,
-		connect.Metric{Name: "slot_retained_wal_bytes", Help: "Bytes of WAL that the server retains for the replication slot.", Value: float64(l.Slot.retained())},
+		connect.Metric{Name: "slot_retained_wal_bytes", Help: "Bytes of WAL that the server retains for the replication slot.", Value: float64(l.Slot.Retained())},
 		connect.Metric{Name: "slot_lag_seconds", Help: "Age of the oldest WAL that the connector has not acknowledged.", Value: l.lag.Seconds()})
 	if l.Slot.SafeWALSize != nil {
 		out = append(out, connect.Metric{Name: "slot_safe_wal_bytes", Help: "safe_wal_size of the replication slot: bytes of WAL that can be written before the slot may be lost.", Value: float64(*l.Slot.SafeWALSize)})

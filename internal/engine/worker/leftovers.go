@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/topics"
+)
+
+// settling is how long a task may still use or create a resource after its connector has left it.
+const settling = time.Minute
+
+// Leftover is a resource in an external system that a deleted or changed connector has left.
+type Leftover struct {
+	Connector string `json:"connector"`
+	topics.ResourceTexts
+	// Since is when it was left, in milliseconds since the epoch.
+	Since int64 `json:"since"`
+	// Size is what it costs at present.
+	Size string `json:"size,omitempty"`
+	// Obstacle says why it cannot be dropped at present.
+	Obstacle string `json:"obstacle,omitempty"`
+	// Message says all this in words.
+	Message string `json:"message"`
+}
+
+// Dropped is the result of dropping what a connector has left.
+type Dropped struct {
+	// Dropped are gone, Left remain.
+	Dropped []Leftover `json:"dropped"`
+	Left    []Leftover `json:"left"`
+	// OffsetsReset means that the connector's offsets and state were deleted, since it cannot resume from them.
+	OffsetsReset bool `json:"offsets_reset"`
+}
+
+// Title names the resource.
+func (l Leftover) Title() string { return resourceName(l.Kind, l.Name, l.System) }
+
+// leaving returns the leftovers to write with a change of a connector from old to config. Each of them is nil if the
+// connector does not exist.
+func (w *Worker) leaving(name string, old, config map[string]string) (out []topics.Leftover) {
+	for _, l := range w.config.Leftovers() {
+		if old == nil && l.Connector == name && l.Offsets { // the new connector inherits them
+			l.Offsets = false
+			out = append(out, l)
+		}
+	}
+	kept := w.claimsOf(name, config)
+	for i, c := range w.claimsOf(name, old) {
+		if c.Cost == "" || slices.ContainsFunc(kept, func(k claim) bool { return k.digest() == c.digest() }) {
+			continue
+		}
+		hide := c.hidden.hide
+		out = append(out, topics.Leftover{
+			Connector: name, Resource: c.digest(), Config: old, Offsets: config == nil && c.BacksOffsets, Since: w.o.Now().UnixMilli(), Order: i,
+			Description: topics.ResourceTexts{Kind: c.Kind, Name: hide(c.Name), System: hide(c.System), Cost: hide(c.Cost), Command: hide(c.Command)},
+		})
+	}
+	return out
+}
+
+// finding is the present state of a leftover.
+type finding struct {
+	stored topics.Leftover
+	claim  claim
+	// known are the resources in its system whose connectors do not need it.
+	known []connect.Resource
+	state connect.ResourceState
+	// adopted means that a connector uses it.
+	adopted bool
+	err     error
+}
+
+// gone reports whether there is nothing left to drop.
+func (f *finding) gone() bool { return f.adopted || f.err == nil && !f.state.Exists }
+
+// claimOf returns the resource of a leftover.
+func (w *Worker) claimOf(l topics.Leftover) (claim, error) {
+	for _, c := range w.claimsOf(l.Connector, l.Config) {
+		if c.digest() == l.Resource {
+			return c, nil
+		}
+	}
+	return claim{}, errors.New("its plugin or the values of its placeholders have changed")
+}
+
+// examine asks the system of a leftover about it.
+func (w *Worker) examine(ctx context.Context, s *systems, l topics.Leftover) *finding {
+	f := &finding{stored: l}
+	if f.claim, f.err = w.claimOf(l); f.err != nil {
+		return f
+	}
+	c, all := f.claim, w.allClaims()
+	if f.adopted = len(s.same(ctx, c, all)) > 0; f.adopted {
+		return f
+	}
+	for _, other := range w.config.Leftovers() { // a connector that can be created again needs all of its resources
+		its := w.claimsOf(other.Connector, other.Config)
+		needs := other.Connector != l.Connector && slices.ContainsFunc(its, func(o claim) bool { return o.title() == c.title() })
+		if !needs {
+			all = append(all, its...)
+		}
+	}
+	for _, o := range all {
+		if o.System == c.System {
+			f.known = append(f.known, o.Resource)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	f.state, f.err = c.plugin.Inspect(ctx, c.config, c.Resource, f.known)
+	return f
+}
+
+// describe returns a leftover as responses have it.
+func (f *finding) describe() Leftover {
+	l := Leftover{Connector: f.stored.Connector, ResourceTexts: f.stored.Description, Since: f.stored.Since, Size: f.state.Size}
+	advice := "To remove it by hand: " + l.Command
+	switch {
+	case f.err != nil:
+		l.Obstacle = f.err.Error()
+	case f.state.User != "":
+		l.Obstacle, advice = "it is in use by "+f.state.User, ""
+	case f.state.Needed != "":
+		l.Obstacle, advice = f.state.Needed, "If it is not needed: "+l.Command
+	}
+	l.Obstacle = f.claim.hidden.hide(l.Obstacle)
+	l.Message = fmt.Sprintf("Connector %s has left the %s. %s", l.Connector, l.Title(), l.Cost)
+	if l.Size != "" {
+		l.Message += " (now " + l.Size + ")"
+	}
+	l.Message += "."
+	if l.Obstacle != "" {
+		l.Message += " It cannot be dropped now: " + l.Obstacle + "."
+	}
+	if advice != "" {
+		l.Message += " " + advice
+	}
+	return l
+}
+
+// Leftovers asks the systems about what connectors have left, updates the warnings, and returns what is still there. name
+// is a connector; "" for all.
+func (w *Worker) Leftovers(ctx context.Context, name string) ([]Leftover, error) {
+	out := []Leftover{}
+	for _, f := range w.examineAll(ctx, name) {
+		if !f.gone() {
+			out = append(out, f.describe())
+		}
+	}
+	return out, context.Cause(ctx)
+}
+
+// HasLeft reports whether the worker remembers leftovers of a connector. It asks no other system.
+func (w *Worker) HasLeft(name string) bool { return len(w.storedLeftovers(name)) > 0 }
+
+func (w *Worker) storedLeftovers(name string) []topics.Leftover {
+	return slices.DeleteFunc(w.config.Leftovers(), func(l topics.Leftover) bool { return name != "" && l.Connector != name })
+}
+
+// mostQuestions limits the leftovers that are examined at the same time.
+const mostQuestions = 8
+
+// examineAll examines the leftovers of a connector, or of all for "", and updates the warnings.
+func (w *Worker) examineAll(ctx context.Context, name string) []*finding {
+	stored, began := w.storedLeftovers(name), time.Now()
+	found, s := make([]*finding, len(stored)), &systems{}
+	var wg sync.WaitGroup
+	turns := make(chan struct{}, mostQuestions)
+	for i, l := range stored {
+		turns <- struct{}{}
+		wg.Go(func() {
+			found[i] = w.examine(ctx, s, l)
+			<-turns
+		})
+	}
+	wg.Wait()
+	if ctx.Err() == nil {
+		w.warnLeftovers(began, found)
+	}
+	return found
+}
+
+// DropLeftovers removes what a connector has left, as far as nobody else needs it.
+func (w *Worker) DropLeftovers(ctx context.Context, name string) (Dropped, error) {
+	defer w.changes.lock(name)()
+	defer w.warnLeftovers(time.Time{}, nil)
+	out := Dropped{Dropped: []Leftover{}, Left: []Leftover{}}
+	if !w.leads() {
+		return out, ErrNotLeader
+	}
+	for _, l := range w.storedLeftovers(name) {
+		if err := w.dropLeftover(ctx, l, &out); err != nil {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+func (w *Worker) dropLeftover(ctx context.Context, l topics.Leftover, out *Dropped) error {
+	if c, err := w.claimOf(l); err == nil { // examine reports the error
+		defer w.lockResources([]claim{c})()
+	}
+	f := w.examine(ctx, &systems{}, l)
+	if i := slices.IndexFunc(out.Left, func(o Leftover) bool { return o.Since == l.Since }); i >= 0 && f.state.Needed == "" {
+		f.state.Needed = "the " + out.Left[i].Title() + " may need it" // it comes before l in the same configuration
+	}
+	if !f.gone() {
+		if f.describe().Obstacle == "" {
+			f.err = f.claim.plugin.Drop(ctx, f.claim.config, f.claim.Resource, f.known)
+		}
+		shown := f.describe()
+		if shown.Obstacle != "" {
+			out.Left = append(out.Left, shown)
+			return nil
+		}
+		shown.Message = "The " + shown.Title() + " was dropped."
+		out.Dropped = append(out.Dropped, shown)
+		w.log.Info("resource dropped", "connector", l.Connector, "resource", shown.Title())
+	}
+	if l.Offsets && !f.adopted {
+		if err := w.reset(ctx, topics.ConnectorState{Config: l.Config}); err != nil {
+			return internal("The %s is gone, but the offsets of %s could not be reset: %v. Repeat the request.", f.claim, l.Connector, err)
+		}
+		out.OffsetsReset = true
+	}
+	if err := w.config.ForgetLeftover(ctx, l); err != nil {
+		return notWritten(err)
+	}
+	return nil
+}
+
+// DismissLeftovers forgets what a connector has left, and leaves it as it is.
+func (w *Worker) DismissLeftovers(ctx context.Context, name string) error {
+	defer w.changes.lock(name)()
+	defer w.warnLeftovers(time.Time{}, nil)
+	stored := w.storedLeftovers(name)
+	if len(stored) == 0 {
+		return notFound("Connector %s has left nothing that the worker remembers", name)
+	}
+	for _, l := range stored {
+		if err := w.config.ForgetLeftover(ctx, l); err != nil {
+			return notWritten(err)
+		}
+	}
+	return nil
+}
