@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,7 +29,8 @@ func newDoctor(plugins List) *cobra.Command {
 			"change or delay data.\n" +
 			"With files: validates them, then connects to the systems they refer to and checks that the server is available, that the\n" +
 			"user has the required privileges, and that everything the connector needs exists. Findings include the SQL that fixes\n" +
-			"them. Nothing is changed.\n" +
+			"them. If a worker is available, it is asked whether another connector uses the same resources, such as a replication slot.\n" +
+			"Nothing is changed.\n" +
 			"With --ready: fails unless the worker is ready, as GET /health reports it; connectors do not count. It is the health check of\n" +
 			"containers, which have no other HTTP client.",
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -47,7 +49,7 @@ func newDoctor(plugins List) *cobra.Command {
 				if err != nil {
 					return environmentError("%s: %w", f, err)
 				}
-				if !ok {
+				if !ok || !checkConflicts(cmd.Context(), cmd.OutOrStdout(), plugins, worker, f) {
 					bad++
 				}
 			}
@@ -58,7 +60,7 @@ func newDoctor(plugins List) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&ready, "ready", false, "only check whether the worker is ready")
-	client.AddFlag(cmd, &worker, "REST address of the worker to check when no files are given")
+	client.AddFlag(cmd, &worker, "REST address of the worker")
 	return cmd
 }
 
@@ -96,4 +98,21 @@ func checkFile(ctx context.Context, w io.Writer, plugins List, path string) (boo
 		fmt.Fprintf(w, "%s: %s\n", path, hide(e.Error()))
 	}
 	return len(errs) == 0, nil
+}
+
+// checkConflicts asks a worker whether others use the resources of a connector, and reports whether it would be accepted.
+// Without an answer it is: files can be checked before there is a worker.
+func checkConflicts(ctx context.Context, w io.Writer, plugins List, url, path string) bool {
+	c, err := config.ReadConnector(path)
+	class := c.Config["connector.class"]
+	if err != nil || !worker.HasResources(plugins(offlineServices()), class) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	var infos worker.ConfigInfos
+	if client.New(url).Call(ctx, http.MethodPut, client.Path("connector-plugins", class, "config", "validate"), c.Config, &infos) != nil {
+		return true
+	}
+	return printConflicts(w, path, infos.Conflicts)
 }

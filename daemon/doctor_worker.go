@@ -24,6 +24,7 @@ func checkWorker(ctx context.Context, w io.Writer, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	c := client.New(url)
+	_ = c.Get(ctx, "/connectd/v1/leftovers", nil) // it brings their warnings up to date; Kafka Connect does not have it
 	health, err := getHealth(ctx, c)
 	if err != nil {
 		return err

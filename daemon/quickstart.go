@@ -15,6 +15,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -54,7 +55,12 @@ func newQuickstart(plugins List) *cobra.Command {
 // quickstart runs the example until it is interrupted.
 func quickstart(ctx context.Context, plugins List, dir string, out io.Writer) error {
 	tuneGC()
-	f := runFlags{dataDir: filepath.Join(dir, "data"), set: []string{config.LogLevel + "=WARN"}}
+	path := filepath.Join(dir, "paid.json")
+	if entries, _ := os.ReadDir(dir); len(entries) > 0 && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == filepath.Base(path) }) {
+		return configError("%s has files that are not those of the example: set --dir to a new directory", dir)
+	}
+	// Settings that are meant for a real worker must not lead the sample records to a real cluster.
+	f := runFlags{isolated: true, dataDir: filepath.Join(dir, "data"), set: []string{config.LogLevel + "=WARN"}}
 	settings, _, err := f.settings()
 	if err != nil {
 		return err
@@ -66,7 +72,6 @@ func quickstart(ctx context.Context, plugins List, dir string, out io.Writer) er
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, "paid.json")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return environmentError("%w", err)
 	}

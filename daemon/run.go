@@ -30,6 +30,8 @@ type runFlags struct {
 	set     []string
 	dryRun  int
 	output  string
+	// isolated means that settings in the environment are ignored.
+	isolated bool
 }
 
 func newRun(plugins List) *cobra.Command {
@@ -68,7 +70,11 @@ func (f runFlags) settings() (config.Settings, connect.ConfigErrors, error) {
 		}
 		flags[k] = v
 	}
-	s, warnings, err := config.Load(config.Sources{File: f.file, Env: os.Environ(), Flags: flags, Strict: f.strict, Resolve: resolveSettings})
+	env := os.Environ()
+	if f.isolated {
+		env = nil
+	}
+	s, warnings, err := config.Load(config.Sources{File: f.file, Env: env, Flags: flags, Strict: f.strict, Resolve: resolveSettings})
 	var mistakes connect.ConfigErrors
 	if errors.As(err, &mistakes) {
 		return s, nil, configError("worker configuration is invalid and contains the following %d error(s):\n%w", len(mistakes), mistakes)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon/client"
+	"github.com/connectd/connectd/daemon/operate"
 )
 
 // stateCommand has the flags of `connectd state`.
@@ -67,6 +68,9 @@ func newState() *cobra.Command {
 			"To read the input again from the beginning with empty state, reset the offsets instead (DELETE /connectors/NAME/offsets).",
 		Args: stateArgs("reset", 1, 2), RunE: c.reset,
 	}
+	operate.Guard(reset, func(args []string) string {
+		return "Delete the state of " + strings.Join(args, ", transform ") + "? Its offsets stay, so the state is not built again."
+	})
 	state.AddCommand(list, get, export, reset)
 	return state
 }

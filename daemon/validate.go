@@ -17,7 +17,8 @@ func newValidate(plugins List) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate FILE…",
 		Short: "Validate connector files offline",
-		Long:  "Validates connector files without connecting to anything. With -c, worker settings are validated as well, or alone.",
+		Long: "Validates connector files without connecting to anything, and checks that they do not share resources, such as a replication\n" +
+			"slot; connectd doctor FILE also asks the worker. With -c, worker settings are validated as well, or alone.",
 		Args: func(cmd *cobra.Command, files []string) error {
 			if f.file != "" {
 				return nil
@@ -40,8 +41,14 @@ func validate(w io.Writer, plugins List, f runFlags, files []string) error {
 		return err
 	}
 	bad := 0
-	for _, f := range files {
-		if !validateFile(w, check, f) {
+	configs := make([]map[string]string, len(files))
+	for i, f := range files {
+		c, _ := config.ReadConnector(f) // validateFile reports the error
+		configs[i] = c.Config
+	}
+	conflicts := check.Conflicts(configs)
+	for i, f := range files {
+		if !printConflicts(w, f, conflicts[i]) || !validateFile(w, check, f) {
 			bad++
 		}
 	}
@@ -49,6 +56,19 @@ func validate(w io.Writer, plugins List, f runFlags, files []string) error {
 		return configError("%d of %d connector files are invalid", bad, len(files))
 	}
 	return nil
+}
+
+// printConflicts reports whether none of the conflicts of a file is an error.
+func printConflicts(w io.Writer, path string, all []worker.Conflict) (accepted bool) {
+	accepted = true
+	for _, c := range all {
+		level := "warning"
+		if c.Refused {
+			level, accepted = "error", false
+		}
+		fmt.Fprintf(w, "%s: %s: %s\n", path, level, c.Message)
+	}
+	return accepted
 }
 
 // validateWorker prints the warnings about worker settings, and returns the validation of a worker that has them.

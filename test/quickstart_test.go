@@ -4,12 +4,14 @@ package test
 
 import (
 	"bufio"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/test/harness"
 )
 
@@ -19,7 +21,7 @@ func TestQuickstart(t *testing.T) {
 	dir := t.TempDir()
 	for _, attempt := range []string{"first", "second"} {
 		cmd := exec.Command(harness.Binary(t), "quickstart", "--dir", filepath.Join(dir, "example"))
-		cmd.Dir = dir
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CONNECT_BOOTSTRAP_SERVERS=127.0.0.1:1") // meant for another worker
 		out, err := cmd.StdoutPipe()
 		if err == nil {
 			err = cmd.Start()
@@ -42,5 +44,16 @@ func TestQuickstart(t *testing.T) {
 		if err := cmd.Wait(); err != nil || results < 2 {
 			t.Fatalf("the %s run has printed %d results, and ended with %v", attempt, results, err)
 		}
+	}
+}
+
+// TestQuickstartNeedsItsOwnDirectory: the example says to remove its directory afterwards.
+func TestQuickstartNeedsItsOwnDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "thesis.txt"), "mine")
+	out, err := exec.CommandContext(testkit.Deadline(t), harness.Binary(t), "quickstart", "--dir", dir).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "set --dir to a new directory") {
+		t.Errorf("quickstart ends with %v: %s", err, out)
 	}
 }

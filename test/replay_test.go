@@ -31,7 +31,13 @@ func TestReplayOfErrorRecords(t *testing.T) {
 	c.want(2, "connectd errors double --replay x", "must be of the form partition:offset")
 	c.want(2, "connectd errors double --to "+out, "need --replay")
 	c.want(0, `connectd patch double "transforms.double.value={'n': value.n}"`, "double: changed")
-	c.want(0, "connectd errors double --replay 0:1", "0:1 "+in, "1 record replayed")
+	question := []string{"This writes 3 records to " + in + " again", "other consumers", "captured table", "Replay? [y/N]", "nothing was changed"}
+	c.want(2, "connectd errors double --replay all", append(question, "--yes")...)
+	c.want(1, "echo n | connectd errors double --replay all", question...)
+	if got := d.Read(in); len(got) != 4 {
+		t.Errorf("the input has %d records, although no replay was confirmed", len(got))
+	}
+	c.want(0, "connectd errors double --replay 0:1 --yes", "0:1 "+in, "1 record replayed")
 	if got := d.WaitCount(out, 2)[1]; got.Value != `{"n":"y"}` || got.Key != "b" {
 		t.Errorf("the replayed record is %+v", got)
 	}
@@ -44,8 +50,9 @@ func TestReplayOfErrorRecords(t *testing.T) {
 	}
 	c.want(2, "connectd errors double --replay 0:0,0:1", "Record 0:1 of "+failed+" cannot be replayed: it has already been replayed")
 
-	c.want(0, "connectd errors double --replay all", "2 records replayed")
+	c.want(0, "echo y | connectd errors double --replay all", "This writes 2 records", "2 records replayed")
 	d.WaitCount(out, 4)
 	c.want(0, "connectd errors double", "0:0 (replayed)", "0:2 (replayed)")
-	c.want(0, "connectd errors double --replay all", "has no further records")
+	c.want(1, "connectd errors double --replay all", "has no further records")
+	c.want(1, "connectd errors double --replay all --yes", "has no further records")
 }

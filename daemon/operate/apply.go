@@ -3,7 +3,6 @@
 package operate
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -230,17 +229,7 @@ func (c *applyCommand) confirm(s *session) error {
 	if s.format != "table" || slices.Contains(c.files, "-") {
 		return exit.Invalidf("nothing was changed: with -f - or --output, pass --yes to apply the plan")
 	}
-	if err := s.printf("Apply? [y/N] "); err != nil {
-		return err
-	}
-	answer, err := bufio.NewReader(s.in).ReadString('\n')
-	if a := strings.ToLower(strings.TrimSpace(answer)); a == "y" || a == "yes" {
-		return nil
-	}
-	if err != nil {
-		return exit.Invalidf("nothing was changed: pass --yes to apply the plan without a confirmation")
-	}
-	return errors.New("nothing was changed")
+	return ask(s.in, s.out, "Apply?")
 }
 
 func (p *planned) apply(ctx context.Context, s *session) error {

@@ -149,20 +149,3 @@ func (s *session) restartTask(ctx context.Context, name, task string) error {
 	}
 	return s.printf("%s: restarting task %s\n", name, task)
 }
-
-func newDelete() *cobra.Command {
-	return command{
-		use: "delete NAME…", short: "Delete connectors; their topics and offsets are kept", least: 1, most: unlimited, complete: connectorNames,
-		long: "Deletes connectors. Their topics and offsets are kept: a connector that is created again under the same name resumes after the\n" +
-			"last record that it has read. To start from the beginning instead, reset the offsets first.",
-		example: "  connectd delete orders",
-		run: func(ctx context.Context, s *session, names []string) error {
-			return each(names, func(name string) error {
-				if err := s.Call(ctx, http.MethodDelete, client.Path("connectors", name), nil, nil); err != nil {
-					return s.Suggest(ctx, name, err)
-				}
-				return s.printf("%s: deleted\n", name)
-			})
-		},
-	}.cobra()
-}

@@ -34,7 +34,8 @@ type session struct {
 	*client.Client
 	in     io.Reader
 	out    io.Writer
-	format string // table, json or yaml
+	errOut io.Writer // for questions
+	format string    // table, json or yaml
 }
 
 const unlimited = 1 << 20
@@ -46,7 +47,7 @@ const completionTimeout = 2 * time.Second
 func (c command) cobra() *cobra.Command {
 	address, format := "", "table"
 	start := func(cmd *cobra.Command) *session {
-		return &session{Client: client.New(address), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), format: format}
+		return &session{Client: client.New(address), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), format: format}
 	}
 	cmd := &cobra.Command{
 		Use: c.use, Short: c.short, Long: c.long, Example: c.example,

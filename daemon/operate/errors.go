@@ -29,7 +29,8 @@ func newErrors() *cobra.Command {
 			"of connectd.\n\n" +
 			"--replay lets the connector process records again after the cause has been fixed: all, or those of the column RECORD, such as\n" +
 			"0:3,0:7. They return to the topics that they were read from, where other consumers read them as well. Each record is replayed\n" +
-			"once. Records that do not come from a topic need one in --to.",
+			"once. Records that do not come from a topic need one in --to. The command asks first, unless it has --yes, and fails if no\n" +
+			"record can be replayed.",
 		example: "  connectd errors orders\n  connectd errors orders --replay all --dry-run",
 		run: func(ctx context.Context, s *session, args []string) error {
 			if len(q.records) > 0 {
@@ -44,6 +45,7 @@ func newErrors() *cobra.Command {
 	cmd.Flags().StringSliceVar(&q.records, "replay", nil, "process these records again: all, or PARTITION:OFFSET,…")
 	cmd.Flags().StringVar(&q.to, "to", "", "topic for the replayed records, instead of the ones that they came from")
 	cmd.Flags().BoolVar(&q.dryRun, "dry-run", false, "only show what --replay would do")
+	cmd.Flags().BoolVarP(&q.yes, "yes", "y", false, "replay without a confirmation")
 	cmd.Flags().IntVarP(&limit, "records", "n", 20, "maximum number of records")
 	cmd.Flags().StringSliceVar(&columns, "columns", failureColumns, "columns of the table")
 	return cmd

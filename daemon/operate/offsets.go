@@ -44,6 +44,12 @@ func newOffsets() *cobra.Command {
 			return s.changeOffsets(ctx, http.MethodDelete, args[0], "", nil)
 		},
 	}.cobra()
+	Guard(set, func(args []string) string {
+		return "Change the offsets of " + args[0] + "? It then skips records or processes them again."
+	})
+	Guard(reset, func(args []string) string {
+		return "Reset the offsets and the state of " + args[0] + "? It then processes all records again."
+	})
 	return parent("offsets", "Show, change or reset the offsets of a connector", get, set, reset)
 }
 

@@ -17,6 +17,6 @@ func Commands(plugins func() *connect.Plugins) []*cobra.Command {
 	return []*cobra.Command{
 		newGet(plugins), newDescribe(), newTop(), newPause(), newStop(), newResume(), newRestart(),
 		newApply(plugins), newPatch(plugins),
-		newOffsets(), newTopics(), newErrors(), newTap(), newLoggers(), newDelete(),
+		newOffsets(), newTopics(), newErrors(), newTap(), newLoggers(), newDelete(), newLeftovers(),
 	}
 }

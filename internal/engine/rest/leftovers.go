@@ -58,6 +58,6 @@ func dismissLeftovers(ctx context.Context, h Herder, r *http.Request) (any, erro
 // visibleWarnings removes the worker's warnings about resources of connectors that the caller cannot read.
 func (c *caller) visibleWarnings(all []connect.Warning) []connect.Warning {
 	return slices.DeleteFunc(all, func(w connect.Warning) bool {
-		return (w.Kind == worker.WarnResourceLeft || w.Kind == worker.WarnResourceShared) && !c.roles.allow(c.user, read, w.Subject)
+		return w.Kind == worker.WarnResourceLeft && !c.roles.allow(c.user, read, w.Subject)
 	})
 }

@@ -137,3 +137,21 @@ func (w *Worker) replayed(ctx context.Context, connector, topic string, id kafka
 	}
 	return out, nil
 }
+
+// Range returns the value of ReplayRequest.Next that selects the records of a response, and no newer ones.
+func (r *Replay) Range() string {
+	ranges := map[int32]offsetRange{}
+	for _, record := range r.Records {
+		var p int32
+		var offset int64
+		if _, err := fmt.Sscanf(record.Record, "%d:%d", &p, &offset); err != nil {
+			continue
+		}
+		so, known := ranges[p]
+		if !known {
+			so = offsetRange{offset, offset}
+		}
+		ranges[p] = offsetRange{min(so.from, offset), max(so.to, offset)}
+	}
+	return formatRanges(ranges)
+}

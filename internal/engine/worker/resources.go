@@ -38,6 +38,12 @@ func resourcesOf(plugins *connect.Plugins, class string) (*connect.Resources, *c
 	return nil, nil
 }
 
+// HasResources reports whether a connector class declares resources.
+func HasResources(plugins *connect.Plugins, class string) bool {
+	plugin, _ := resourcesOf(plugins, class)
+	return plugin != nil
+}
+
 // claimsOf returns the resources of a configuration as it is written.
 func claimsOf(plugins *connect.Plugins, providers Providers, name string, config map[string]string) (out []claim) {
 	plugin, keys := resourcesOf(plugins, config["connector.class"])
@@ -204,7 +210,7 @@ func (c claim) conflictWith(user, why string, refused bool) Conflict {
 	return Conflict{c.Key, fmt.Sprintf("%s uses the %s. %s. %s.", user, c, why, fix), refused}
 }
 
-// Conflicts compares the resources of configurations, by connector, without connecting to anything. It returns the
+// Conflicts compares the resources of configurations without connecting to anything. It returns the
 // conflicts of each with those before it.
 func (o *Validator) Conflicts(configs []map[string]string) [][]Conflict {
 	var before []claim

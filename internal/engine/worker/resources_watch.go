@@ -14,13 +14,11 @@ import (
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
-// Kinds of warnings about resources. Their subject is a connector.
-const (
-	// WarnResourceLeft says that a connector has left a resource.
-	WarnResourceLeft = "resource_left"
-	// WarnResourceShared says that a connector has an exclusive resource of another one.
-	WarnResourceShared = "resource_shared"
-)
+// WarnResourceLeft is the kind of the worker's warning that a connector, its subject, has left a resource.
+const WarnResourceLeft = "resource_left"
+
+// warnResourceShared is the kind of a connector's warning that another one has the same exclusive resource.
+const warnResourceShared = "resource_shared"
 
 const (
 	// resourceInterval is how often resources are checked while no connector changes.
@@ -146,17 +144,20 @@ func (w *Worker) warnShared(ctx context.Context) {
 	for _, c := range all {
 		byTitle[c.title()] = append(byTitle[c.title()], c)
 	}
-	messages := map[string]string{}
+	messages := map[string]map[string]string{} // by connector and key
 	for _, c := range all {
 		alike := byTitle[c.title()]
 		if len(alike) == 1 || !slices.ContainsFunc(alike, func(o claim) bool { return o.Exclusive }) {
 			continue
 		}
 		if found, ok := s.conflict(ctx, c, alike); ok && found.Refused {
-			messages[c.connector] = strings.TrimSpace(messages[c.connector] + " " + found.Message)
+			if messages[c.connector] == nil {
+				messages[c.connector] = map[string]string{}
+			}
+			messages[c.connector][c.Key] = found.Message
 		}
 	}
-	if ctx.Err() == nil {
-		w.o.Warnings.Replace(WarnResourceShared, messages)
+	for _, name := range w.config.Names() {
+		w.warningsOf(name).Replace(warnResourceShared, messages[name])
 	}
 }

@@ -79,6 +79,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	for _, name := range w.config.Names() {
 		w.wake(name, nil)
 	}
+	w.closers = append(w.closers, w.watchResources())
 	return w, nil
 }
 
@@ -136,7 +137,7 @@ func (w *Worker) open(ctx context.Context) error {
 		defer close(done)
 		w.keepSessionKey(keeping)
 	}()
-	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby(), w.watchResources())
+	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby())
 	return w.importOffsets(ctx, offsets)
 }
 

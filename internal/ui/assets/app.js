@@ -6,6 +6,7 @@ import { fill, h } from './dom.js';
 import { get, poll, showProblem } from './api.js';
 import { connector } from './connector.js';
 import { create } from './create.js';
+import { findExamples } from './examples.js';
 import { overview } from './overview.js';
 import { state } from './state.js';
 import { topic } from './topic.js';
@@ -58,3 +59,4 @@ addEventListener('hashchange', () => {
 });
 show();
 poll(new AbortController().signal, watchWorker);
+findExamples().catch(() => {}); // the header says if the worker does not answer

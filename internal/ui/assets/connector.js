@@ -9,6 +9,7 @@ import { isCapture, showCapture } from './capture.js';
 import { ago, fill, h, notify, setText } from './dom.js';
 import { editor } from './editor.js';
 import { errorRecords } from './errors.js';
+import { deleteConnector } from './leftovers.js';
 import { drawPipeline } from './pipeline.js';
 import { spark } from './spark.js';
 import { tap } from './tap.js';
@@ -47,17 +48,6 @@ export async function connector(main, signal, name) {
     }
   }
 
-  async function remove() {
-    if (!confirm(`Delete the connector ${name}? Its topics and offsets are kept.`)) return;
-    try {
-      await call('DELETE', path);
-      notify(`${name}: deleted`);
-      location.hash = '#/';
-    } catch (e) {
-      notify(`${name} was not deleted. ${e.message}`, true);
-    }
-  }
-
   async function refresh() {
     const [all, status, pipeline] = await Promise.all([load(signal), get(`${path}/status`, signal), get(`connectd/v1/${path}/pipeline`, signal).catch(() => null)]);
     const c = all.find((x) => x.name === name);
@@ -70,7 +60,7 @@ export async function connector(main, signal, name) {
     if (shown !== c.state) {
       shown = c.state;
       fill(state, stateLabel(c.state));
-      fill(buttons, actionButtons(name, c.state, refresh, true), h('button', { onclick: remove }, 'Delete'));
+      fill(buttons, actionButtons(name, c.state, refresh, true), h('button', { onclick: () => deleteConnector(name) }, 'Delete'));
       draw();
     }
     const samples = c.samples.map(String).join(';');

@@ -21,6 +21,7 @@ export function editor({ saved, text, after, signal }) {
   const reset = h('button', { onclick: () => { json.value = format(saved); } }, 'Discard');
   const status = h('span', { class: 'since', role: 'status' });
   let timer, pending;
+  let suggested = null; // the values that the page has set; null if it sets none
   const json = jsonField({ changed, submit: () => send.click(), find: fields.focus });
 
   function changed() {
@@ -60,6 +61,15 @@ export function editor({ saved, text, after, signal }) {
     return { infos, found };
   }
 
+  // suggest gives a connector that was started from a choice resources of its own, named after it, until the user changes them.
+  function suggest(config, wanted) {
+    if (!suggested || !wanted || document.activeElement.tagName === 'TEXTAREA') return false;
+    const keys = Object.keys(wanted).filter((k) => config[k] === suggested[k] && config[k] !== wanted[k]);
+    for (const k of keys) config[k] = suggested[k] = wanted[k];
+    if (keys.length > 0) json.value = format(config);
+    return keys.length > 0;
+  }
+
   async function validate() {
     let config;
     try {
@@ -72,7 +82,7 @@ export function editor({ saved, text, after, signal }) {
     setText(status, 'Checking…');
     try {
       const { infos, found } = await check(config, stop);
-      if (stop.aborted || signal.aborted) return undefined;
+      if (stop.aborted || signal.aborted || suggest(config, infos?.connectd_suggestions)) return undefined;
       json.mark(found);
       fields.element.inert = !infos;
       if (infos) fields.show(config, infos, found);
@@ -121,7 +131,7 @@ export function editor({ saved, text, after, signal }) {
     json.focus();
   };
   return {
-    element, focus, set: (value) => { json.value = value; },
+    element, focus, set: (value) => { suggested = {}; json.value = value; },
     // add changes single settings and shows the result for review.
     add(settings) {
       json.value = format({ ...parse(json.value), ...settings });

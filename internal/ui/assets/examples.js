@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Examples that start with one click. While the page is open, it writes sample records to their input topics.
+// Each has a random name, which starts the names of its topics: nothing else is ever written to or removed.
 
 import { call, get, seg } from './api.js';
 import { fill, h, notify } from './dom.js';
@@ -39,42 +40,85 @@ const examples = [
   },
 ];
 
-const running = new Map(); // timers by example
+const started = new Map(); // by the name of the connector: the example, the timer that writes records, and its latest request
 
-async function write(topics) {
-  for (const [topic, records] of Object.entries(topics)) await call('POST', `connectd/v1/topics/${seg(topic)}/records`, { create: true, records });
+const ownName = new RegExp(`^example-(${examples.map((e) => e.id).join('|')})-[0-9a-f]{12}(?=$|\\.)`);
+
+async function write(name, topics, create = false) {
+  for (const [topic, records] of Object.entries(topics)) await call('POST', `connectd/v1/topics/${seg(`${name}.${topic}`)}/records`, { create, records });
 }
 
-// showSending says which examples get records, with a button to stop that.
-function showSending() {
+// configuration returns that of an example, with topics of its own.
+async function configuration(example, name) {
+  const { config } = await get(`ui/examples/${example.id}.json`), own = (topic) => `${name}.${topic}`;
+  return { ...config, topics: own(config.topics), topic: own(config.topic), transforms: config.transforms.map((t) => (t.with ? { ...t, with: own(t.with) } : t)) };
+}
+
+// findExamples offers to remove the examples of earlier visits, also if only their topics are left.
+export async function findExamples() {
+  const names = [...await get('connectors'), ...(await get('connectd/v1/topics')).map((t) => t.name)];
+  for (const [name, id] of names.map((n) => ownName.exec(n)).filter(Boolean)) {
+    if (!started.has(name)) started.set(name, { example: examples.find((e) => e.id === id) });
+  }
+  showStarted();
+}
+
+// showStarted says which examples there are, with buttons to stop their records and to remove them.
+function showStarted() {
   document.getElementById('sending')?.remove();
-  if (running.size === 0) return;
-  const titles = examples.filter((e) => running.has(e.id)).map((e) => e.title).join(', ');
-  document.body.append(h('footer', { id: 'sending' }, `Writing sample records while this page is open: ${titles}`, h('button', { onclick: stop }, 'Stop')));
+  if (started.size === 0) return;
+  const all = [...started.values()], sending = all.filter((s) => s.timer), titles = (some) => some.map((s) => s.example.title).join(', ');
+  const remove = h('button', { onclick: () => { remove.disabled = true; removeAll(); } }, all.length === 1 ? 'Remove the example' : 'Remove the examples');
+  document.body.append(h('footer', { id: 'sending' }, sending.length ? `Writing sample records while this page is open: ${titles(sending)}` : `Examples: ${titles(all)}`,
+    sending.length > 0 && h('button', { onclick: () => { stop(); showStarted(); } }, 'Stop'), remove));
 }
 
 function stop() {
-  for (const timer of running.values()) clearInterval(timer);
-  running.clear();
-  showSending();
+  for (const s of started.values()) s.timer = clearInterval(s.timer);
+}
+
+// removeAll deletes the connectors of the examples, their topics, and those of their transforms.
+async function removeAll() {
+  stop();
+  const missing = (e) => { if (e.status !== 404) throw e; };
+  try {
+    for (const [name, { example, writing }] of started) {
+      await writing;
+      const named = [(await configuration(example, name)).topic, ...example.inputs.map((topic) => `${name}.${topic}`)];
+      await call('DELETE', `connectors/${seg(name)}`).catch(missing);
+      const internal = new RegExp(`-${name}-.+-(changelog|repartition)$`);
+      for (const { name: topic } of await get('connectd/v1/topics')) {
+        if (named.includes(topic) || internal.test(topic)) await call('DELETE', `connectd/v1/topics/${seg(topic)}`).catch(missing);
+      }
+      started.delete(name);
+    }
+    notify('The examples and their topics were removed');
+    location.hash = '#/';
+  } catch (e) {
+    notify(`An example was not removed completely. ${e.message}`, true);
+  }
+  showStarted();
 }
 
 async function start(example) {
-  const { name, config } = await get(`ui/examples/${example.id}.json`);
-  for (const topic of example.inputs) await write({ [topic]: [] });
-  if (example.first) await write(example.first());
-  try {
-    await call('POST', 'connectors', { name, config });
-  } catch (e) {
-    if (e.status !== 409) throw e; // it is there from an earlier visit
-    await call('PUT', `connectors/${seg(name)}/resume`);
-  }
-  clearInterval(running.get(example.id));
-  running.set(example.id, setInterval(() => write(example.send()).catch((e) => {
-    stop();
-    notify(`No more sample records are written. ${e.message}`, true);
-  }), 700));
-  showSending();
+  const random = () => Array.from(crypto.getRandomValues(new Uint8Array(6)), (b) => b.toString(16).padStart(2, '0')).join('');
+  const name = [...started.keys()].find((n) => started.get(n).example === example) ?? `example-${example.id}-${random()}`;
+  const config = await configuration(example, name), s = started.get(name) ?? { example };
+  for (const topic of example.inputs) await write(name, { [topic]: [] }, true);
+  started.set(name, s);
+  showStarted();
+  if (example.first) await write(name, example.first());
+  if ((await get('connectors')).includes(name)) await call('PUT', `connectors/${seg(name)}/resume`);
+  else await call('POST', 'connectors', { name, config });
+  clearInterval(s.timer);
+  s.timer = setInterval(() => {
+    s.writing = write(name, example.send()).catch((e) => {
+      stop();
+      showStarted();
+      notify(`No more sample records are written. ${e.message}`, true);
+    });
+  }, 700);
+  showStarted();
   location.hash = `#/topics/${seg(config.topic)}?view=${example.view}`;
 }
 

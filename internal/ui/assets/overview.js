@@ -7,6 +7,7 @@ import { failedLately, interval, load, perSecond } from './activity.js';
 import { poll, seg } from './api.js';
 import { ago, bytes, count, fill, h, icon, rate, setText } from './dom.js';
 import { showExamples } from './examples.js';
+import { leftovers } from './leftovers.js';
 import { spark } from './spark.js';
 
 const pageSize = 100;
@@ -47,7 +48,7 @@ export function overview(main, signal) {
   const bar = h('div', { class: 'bar' }, filters, search);
   const pages = h('nav', { class: 'pages', 'aria-label': 'Pages', hidden: true });
   fill(main, h('div', { class: 'title' }, h('h1', {}, 'Connectors'), h('a', { class: 'button primary', href: '#/new' }, icon('add'), 'New connector')),
-    bar, h('div', { class: 'scroll' }, table), empty, welcome, pages);
+    bar, h('div', { class: 'scroll' }, table), empty, pages, leftovers(signal), welcome);
 
   function sortBy(column) {
     chosen.down = chosen.sort === column.id ? !chosen.down : Boolean(column.number);
