@@ -85,14 +85,14 @@ func TestSecondConnectorOnASlotIsRefused(t *testing.T) {
 	if got := other.Must(400, "PUT", "/connectors/copy/config", s.with("topic.prefix", "copy")); !strings.Contains(got, "Another client (process ") {
 		t.Errorf("the other worker answers %s", got)
 	}
-	other.Must(201, "POST", "/connectors", map[string]any{"name": other.Name("copy"), "config": s.with("topic.prefix", "copy"), "initial_state": "STOPPED"})
-	other.Must(202, "PUT", other.Connector("copy")+"/resume", nil)
+	other.Must(201, "POST", "/connectors", map[string]any{"name": "copy", "config": s.with("topic.prefix", "copy"), "initial_state": "STOPPED"})
+	other.Must(202, "PUT", "/connectors/copy/resume", nil)
 	other.WaitTasks("copy", 1, "FAILED")
-	status := other.Must(200, "GET", other.Connector("copy")+"/status", nil)
+	status := other.Must(200, "GET", "/connectors/copy/status", nil)
 	if !strings.Contains(status, "set another slot.name") || strings.Contains(status, "resnapshot") || strings.Contains(status, "connectd_next_restart") {
 		t.Errorf("the status is %s", status)
 	}
-	newCommandLine(t, other).want(3, "connectd delete --drop "+other.Name("copy"), "it is in use by process")
+	newCommandLine(t, other).want(3, "connectd delete --drop copy", "it is in use by process")
 	s.onServer("1 slots, 1 publications")
 
 	s.want(0, "connectd stop shop")
@@ -154,7 +154,7 @@ func TestOnlyUnusedTopicsAreDeleted(t *testing.T) {
 	}
 	d.Must(403, "DELETE", path+"_schemas", nil)
 	d.Must(409, "DELETE", path+in, nil)
-	d.Must(204, "DELETE", d.Connector("copy"), nil)
+	d.Must(204, "DELETE", "/connectors/copy", nil)
 	d.Must(204, "DELETE", path+in, nil)
 	d.Eventually("the topic is gone", func() error {
 		if topics := d.Must(200, "GET", "/connectd/v1/topics", nil); strings.Contains(topics, `"`+in+`"`) {

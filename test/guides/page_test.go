@@ -78,7 +78,6 @@ func normalize(text string) string {
 var status = regexp.MustCompile(`\A(` + strings.Join([]string{
 	`connectd (describe|state get)( \w+)+`,
 	`connectd errors \w+( --columns [\w,]+)?`,
-	`shopdb sql "SELECT [\w, ]+ FROM pg_replication_slots [^";\n]*"`,
 }, "|") + `)\z`)
 
 func TestOutputMustMatch(t *testing.T) {

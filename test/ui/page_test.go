@@ -68,7 +68,7 @@ func (b *browser) open(path string) { b.t.Helper(); b.do(chromedp.Navigate(b.bas
 // see waits until the page shows a text. It may also be in hidden elements, such as the documentation of settings.
 func (b *browser) see(text string) {
 	b.t.Helper()
-	missing := fmt.Sprintf(`[...document.querySelectorAll('main *')].some(e => e.checkVisibility() &&
+	missing := fmt.Sprintf(`[...document.querySelectorAll('main *, dialog *')].some(e => e.checkVisibility() &&
 		[...e.childNodes].some(n => n.nodeType === Node.TEXT_NODE && n.data.includes(%q))) ? '' : document.body.innerText`, text)
 	testkit.Succeeds(b.t, fmt.Sprintf("the page shows %q", text), func() error {
 		page, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](missing))
@@ -80,9 +80,12 @@ func (b *browser) see(text string) {
 }
 
 // press clicks the button or link with this text once it is enabled.
-func (b *browser) press(text string) {
+func (b *browser) press(text string) { b.t.Helper(); b.pressIn("main", text) }
+
+// pressIn is press within an element.
+func (b *browser) pressIn(element, text string) {
 	b.t.Helper()
-	button := chromedp.Search(fmt.Sprintf(`//main//*[(self::button or self::a) and not(@disabled) and contains(., %q)]`, text))
+	button := chromedp.Search(fmt.Sprintf(`//%s//*[(self::button or self::a) and not(@disabled) and contains(., %q)]`, element, text))
 	b.do(chromedp.WaitVisible(button), chromedp.Click(button))
 }
 
@@ -132,22 +135,37 @@ func TestPage(t *testing.T) {
 	b.see("Running")
 }
 
-// TestFirstVisit starts an example with one click.
+// TestFirstVisit starts an example with one click, and removes it with another.
 func TestFirstVisit(t *testing.T) {
 	t.Parallel()
-	b := openBrowser(t, harness.Start(t, harness.Settings{}).REST)
+	d := harness.Start(t, harness.Settings{})
+	d.CreateTopic("transactions", 1) // the name that the file of the example has
+	d.Produce("transactions", harness.Record{Value: `{"real":true}`})
+	before := d.Must(200, "GET", "/connectd/v1/topics", nil)
+	b := openBrowser(t, d.REST)
 	b.open("/")
 	b.see("Nothing is running yet")
 	b.press("Start")
 	b.do(chromedp.WaitVisible(chromedp.CSS("svg.chart rect")))
 
-	b.open("/connectors/paid") // watches records on their way through it
+	b.open("/")
+	b.press("example-paid-") // watches records on their way through it
 	b.press("All steps")
 	b.do(chromedp.WaitVisible(chromedp.Search(`//ol[@class="traces"]//dt[text()="filter"]/following-sibling::dd[1][contains(., "unchanged")]`)))
 	b.press("filter")
 	b.do(chromedp.WaitVisible(chromedp.Search(`//ol[@class="traces"]//dt[text()="Before"]/following-sibling::dd[1][contains(., "Open")]`)))
 	b.press("Close tap")
 	b.see("Closed.")
+
+	b.do(chromedp.Reload()) // a later visit finds the example
+	b.pressIn("footer", "Remove the example")
+	b.see("Nothing is running yet")
+	if after := d.Must(200, "GET", "/connectd/v1/topics", nil); after != before {
+		t.Errorf("the topics were %s, and are %s", before, after)
+	}
+	if got := d.Read("transactions"); len(got) != 1 {
+		t.Errorf("the topic of the user has %d records, want 1", len(got))
+	}
 }
 
 // TestReplayOnThePage fixes a connector, and lets it process the failed records that were not replayed before.
@@ -171,12 +189,19 @@ func TestReplayOnThePage(t *testing.T) {
 		return string(text)
 	}
 	connectd("patch", "double", "transforms.double.value={'n': value.n}")
-	connectd("errors", "double", "--replay", "0:1")
+	connectd("errors", "double", "--replay", "0:1", "--yes")
 
 	b := openBrowser(t, d.REST)
 	b.open("/connectors/double")
 	b.see("Failed records")
 	b.press("Replay all")
+	b.see("This writes 2 records to " + in + " again, and all other consumers")
+	b.pressIn("dialog", "Cancel")
+	if got := d.Read(in); len(got) != 4 {
+		t.Errorf("the input has %d records after a replay was canceled, want 4", len(got))
+	}
+	b.press("Replay all")
+	b.pressIn("dialog", "Replay 2 records")
 	d.WaitCount(out, 3)
 	if listed := connectd("errors", "double"); strings.Count(listed, "(replayed)") != 3 {
 		t.Errorf("not all records are marked as replayed:\n%s", listed)
