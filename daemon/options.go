@@ -31,11 +31,11 @@ func (d *daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 	}
 	return worker.Options{
 		Group: s.String("group.id"), ID: d.workerID(), Plugins: plugins, Settings: d.runtimeSettings(), Cluster: d.cluster, Clusters: &d.pool,
-		Config:    topics.ConfigOptions{Options: d.topicOptions("config.storage.", 1), TransactionalID: "connect-cluster-" + s.String("group.id")},
-		Offsets:   d.topicOptions("offset.storage.", int32(s.Int("offset.storage.partitions"))),
-		Status:    d.topicOptions("status.storage.", int32(s.Int("status.storage.partitions"))),
-		OwnTopics: []string{s.String(config.RegistryTopic)},
-		StateDir:  filepath.Join(d.dir.path, stateDir), OffsetsFile: s.String("offset.storage.file.filename"), Providers: providers,
+		Config:        topics.ConfigOptions{Options: d.topicOptions("config.storage.", 1), TransactionalID: "connect-cluster-" + s.String("group.id")},
+		Offsets:       d.topicOptions("offset.storage.", int32(s.Int("offset.storage.partitions"))),
+		Status:        d.topicOptions("status.storage.", int32(s.Int("status.storage.partitions"))),
+		ServiceTopics: []string{s.String(config.RegistryTopic)},
+		StateDir:      filepath.Join(d.dir.path, stateDir), OffsetsFile: s.String("offset.storage.file.filename"), Providers: providers,
 		Tracking: s.Bool("topic.tracking.enable"), TrackingReset: s.Bool("topic.tracking.allow.reset"),
 		ShowSecrets:  !s.Bool(config.MaskSecrets),
 		GracefulStop: s.Millis("task.shutdown.graceful.timeout.ms"),

@@ -371,17 +371,19 @@ func (w *itemsCapture) dropSlot() {
 	})
 }
 
-// secondDaemon starts another daemon with a connector that uses the slot of the first one. It has
-// completed its snapshot and waits for the slot.
-func secondDaemon(t *testing.T, pg *harness.Postgres, extra harness.Config) *itemsCapture {
+// secondDaemon starts another daemon with a connector that has the slot and the offset of the first one. It waits for the
+// slot.
+func secondDaemon(t *testing.T, first *itemsCapture, extra harness.Config) *itemsCapture {
 	t.Helper()
+	pg, d := first.pg, harness.Start(t, harness.Settings{})
 	pid := pg.WaitWalsender(0)
-	w := &itemsCapture{t: t, pg: pg, d: harness.Start(t, harness.Settings{})}
-	w.connector = w.d.Name("items")
-	w.topic = w.connector + ".public.items"
+	w := &itemsCapture{t: t, pg: pg, d: d, connector: first.connector, topic: first.topic}
 	w.d.CreateTopic(w.topic, 1)
-	w.d.Create(w.connector, w.config(extra))
-	w.want("r1 r2 r3")
+	var stored struct{ Offsets json.RawMessage }
+	if err := json.Unmarshal([]byte(first.d.Must(200, "GET", "/connectors/"+first.connector+"/offsets", nil)), &stored); err != nil {
+		t.Fatal(err)
+	}
+	w.d.Must(201, "POST", "/connectors", map[string]any{"name": w.connector, "config": w.config(extra), "initial_offsets": stored.Offsets})
 	w.d.Eventually("the second daemon reports who uses the slot", func() error {
 		if text := fmt.Sprintf(`replication slot \"%s\" is active for PID %d`, pg.Slot, pid); !strings.Contains(w.d.Output(), text) {
 			return fmt.Errorf("log does not contain %s", text)
@@ -400,15 +402,15 @@ func TestCDCSecondDaemonTakesOverSlot(t *testing.T) {
 	pg := harness.SharedPostgres(t)
 	stays := harness.Config{"lsn.flush.mode": "manual"} // the slot does not advance
 	first := captureItems(t, pg, stays)
-	second := secondDaemon(t, pg, stays)
+	second := secondDaemon(t, first, stays)
 	first.insert(4)
 	first.want("r1 r2 r3 c4")
-	if got := second.events(); got != "r1 r2 r3" {
+	if got := second.events(); got != "" {
 		t.Errorf("the second daemon has %s while the first uses the slot", got)
 	}
 	first.d.Kill()
 	first.insert(5)
-	second.want("r1 r2 r3 c4 c5")
+	second.want("c4 c5")
 	second.d.WaitTasks(second.connector, 1, "RUNNING")
 }
 
@@ -416,14 +418,14 @@ func TestCDCSecondDaemonDetectsMissedChanges(t *testing.T) {
 	t.Parallel()
 	pg := harness.OwnPostgres(t, pgtest.Options{}) // WAL of other tests would advance the slot
 	first := captureItems(t, pg, nil)
-	second := secondDaemon(t, pg, nil)
+	second := secondDaemon(t, first, nil)
 	first.insert(4)
 	first.want("r1 r2 r3 c4")
 	pg.WaitConfirmed(pg.LSN())
-	second.waitFailed("slot.lost.policy=resnapshot")
+	second.waitFailed("set another slot.name")
 	first.insert(5)
 	first.want("r1 r2 r3 c4 c5")
-	if got := second.events(); got != "r1 r2 r3" {
+	if got := second.events(); got != "" {
 		t.Errorf("the second daemon has %s, which may have gaps", got)
 	}
 }

@@ -97,8 +97,8 @@ func TestEndangeredSlotIsLogged(t *testing.T) {
 	}
 }
 
-// TestWaitsForTheSlot: while another task uses the slot, a task logs that and who uses it; it takes
-// over as soon as the slot is free.
+// TestWaitsForTheSlot: while another task uses the slot, a task with an offset logs that and who uses it; it
+// takes over as soon as the slot is free.
 func TestWaitsForTheSlot(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, oneTable, map[string]string{"snapshot.mode": "no_data", "slot.retry.delay.ms": "200"})
@@ -108,6 +108,7 @@ func TestWaitsForTheSlot(t *testing.T) {
 		pid = w.scalar("SELECT coalesce(active_pid, 0) FROM pg_replication_slots WHERE slot_name = '" + w.props["slot.name"] + "'")
 		return pid != "0"
 	})
+	first.storeStart()
 	log := w.logged()
 	second := w.watched()
 	defer second.stop()

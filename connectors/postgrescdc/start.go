@@ -67,7 +67,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	if err == nil {
 		err = t.gap
 	}
-	if server.IsGap(err) && t.stream == nil { // a new snapshot, and the advice to take one, would harm another user of the slot
+	if server.IsGap(err) { // a new snapshot, and the advice to take one, would harm another user of the slot
 		err = cmp.Or(resources.CheckSlotFree(ctx, t.s, conn.PgConn(), t.identity), err)
 	}
 	if err != nil {

@@ -115,6 +115,7 @@ func TestSlotInUse(t *testing.T) {
 	w.eventually("the slot is in use", func() bool {
 		return w.scalar("SELECT active FROM pg_replication_slots WHERE slot_name = '"+w.props["slot.name"]+"'") == "t"
 	})
+	first.storeStart()
 	second := w.start()
 	defer second.stop()
 	ctx, cancel := context.WithTimeout(second.ctx, patience)

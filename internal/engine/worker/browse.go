@@ -83,7 +83,7 @@ func (w *Worker) DeleteTopic(ctx context.Context, topic string) error {
 	if err := w.writable(topic); err != nil {
 		return err
 	}
-	if strings.HasPrefix(topic, "_") || slices.Contains(w.o.OwnTopics, topic) {
+	if strings.HasPrefix(topic, "_") || slices.Contains(w.o.ServiceTopics, topic) {
 		return &Problem{403, "Topic " + topic + " is an internal topic of the brokers or of a service such as the schema registry."}
 	}
 	for _, name := range w.config.Names() {

@@ -66,8 +66,8 @@ type Options struct {
 	Config   topics.ConfigOptions
 	Offsets  topics.Options
 	Status   topics.Options
-	// OwnTopics are further topics of the process, which cannot be deleted through it.
-	OwnTopics []string
+	// ServiceTopics are those of other services in the process. They cannot be deleted through the worker.
+	ServiceTopics []string
 	// StateDir is the directory of local state stores.
 	StateDir string
 	// StandbyInterval is how often standby copies of state are brought up to date; zero means every 5 s.
