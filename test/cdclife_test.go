@@ -379,6 +379,9 @@ func secondDaemon(t *testing.T, first *itemsCapture, extra harness.Config) *item
 	pid := pg.WaitWalsender(0)
 	w := &itemsCapture{t: t, pg: pg, d: d, connector: first.connector, topic: first.topic}
 	w.d.CreateTopic(w.topic, 1)
+	first.put("pause", 202) // so that the slot does not pass the offset
+	defer first.put("resume", 202)
+	first.d.WaitTasks(first.connector, 1, "PAUSED")
 	var stored struct{ Offsets json.RawMessage }
 	if err := json.Unmarshal([]byte(first.d.Must(200, "GET", "/connectors/"+first.connector+"/offsets", nil)), &stored); err != nil {
 		t.Fatal(err)
