@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 )
 

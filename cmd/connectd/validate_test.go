@@ -222,7 +222,7 @@ func TestHintsForKeysOfEarlierVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for old, now := range info.Renamed {
-		if info.Config.Key(now) == nil || !slices.ContainsFunc(infos.Warnings, func(w string) bool { return strings.Contains(w, old) && strings.Contains(w, "use "+now) }) {
+		if info.Config.Key(old) != nil || info.Config.Key(now) == nil || !slices.ContainsFunc(infos.Warnings, func(w string) bool { return strings.Contains(w, old) && strings.Contains(w, "use "+now) }) {
 			t.Errorf("no hint leads from %s to %s: %q", old, now, infos.Warnings)
 		}
 	}

@@ -99,7 +99,7 @@ func (o *Validator) check(props map[string]string, pending map[string]bool) (*Co
 	v.chain()
 	v.declare(props, info.Config.Keys(), "", false)
 	if cfg, errs := info.Config.Parse(props); len(errs) == 0 && info.Validate != nil {
-		v.addErrors(info.Validate(cfg), "")
+		v.addErrors(v.withMisspelt(info.Validate(cfg), "", cfg.Raw()), "")
 	}
 	v.converters()
 	v.overrides(o.Override)

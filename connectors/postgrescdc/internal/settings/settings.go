@@ -23,7 +23,7 @@ func PluginInfo() connect.PluginInfo {
 		Doc:     "Reads the changes of PostgreSQL tables, and their content at the start, by logical replication.",
 		Config:  Declaration,
 		Renamed: map[string]string{ // of Debezium 1
-			"database.server.name": "topic.prefix", "heartbeat.topics.prefix": "topic.heartbeat.prefix", "transaction.topic": "topic.transaction",
+			"database.server.name": "topic.prefix", "transaction.topic": "topic.transaction",
 			"schema.whitelist": "schema.include.list", "schema.blacklist": "schema.exclude.list",
 			"table.whitelist": "table.include.list", "table.blacklist": "table.exclude.list",
 			"column.whitelist": "column.include.list", "column.blacklist": "column.exclude.list",
