@@ -27,7 +27,7 @@ const (
 
 // RetriableError is a failure that may be temporary, such as a timeout or a server that is
 // unreachable. It means that no record is at fault. The task waits with a warning and repeats the call until it
-// succeeds, whatever errors.tolerance says. Only Start is given up, after errors.retry.timeout.
+// succeeds, whatever errors.tolerance says. errors.retry.timeout only limits Start of a connector without offsets.
 type RetriableError struct {
 	Err error
 	// After is the delay that the remote side has asked for; 0 leaves the delay to the engine.

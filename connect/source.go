@@ -100,7 +100,7 @@ type SourceTaskContext struct {
 type SourceTask interface {
 	// Start connects to the external system and seeks to the committed offsets. ctx is valid until
 	// the task stops, but goroutines that Start creates must be ended by Stop. After a
-	// [RetriableError], the engine tries again as configured by errors.retry.*; any other error
+	// [RetriableError], the engine tries again with a new task; any other error
 	// fails the task.
 	Start(ctx context.Context, t SourceTaskContext) error
 	// Poll appends the available records to b until b.Full, and returns without waiting for more.

@@ -13,10 +13,13 @@ import (
 )
 
 // onlyWarnings are the directories whose problems concern the data or progress of a connector.
-var onlyWarnings = []string{"connectors/", "transforms/", "internal/convert/", "internal/expr/", "internal/kafka/", "internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/"}
+var onlyWarnings = []string{
+	"connectors/", "transforms/", "internal/convert/", "internal/expr/", "internal/kafka/",
+	"internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/",
+}
 
 // TEMPORARY: these still log problems. Delete the list when they no longer do.
-var notYetOnlyWarnings = []string{"connectors/postgrescdc/", "connectors/file/", "connectors/kafka/"}
+var notYetOnlyWarnings = []string{"connectors/postgrescdc/"}
 
 // mayBeLogged are the messages that may be logged as errors there, with the reason.
 var mayBeLogged = map[string]string{

@@ -18,6 +18,6 @@ func TestReasonsInWarningsOfAConnectorAreWithheld(t *testing.T) {
 	st := worker.Status{Name: "c", Connector: worker.ConnectorStatus{Warnings: []connect.Warning{{Message: "It had failed: put: duplicate key 7"}}}}
 	got := (&caller{user: "ann", roles: roles}).status(st)
 	if text := got.Connector.Warnings[0].Message; strings.Contains(text, "duplicate") || !strings.Contains(st.Connector.Warnings[0].Message, "duplicate") {
-		t.Errorf("a reader sees %q, and the original is %q", text, st.Connector.Warnings[0].Message)
+		t.Errorf("a reader sees %q, and others see %q", text, st.Connector.Warnings[0].Message)
 	}
 }
