@@ -13,14 +13,37 @@ type Arena struct {
 	entries slab[MapEntry]
 	structs slab[Struct]
 	headers slab[Header]
+
+	grown int // bytes allocated since Reset
+	limit int // of grown; 0 for none
+}
+
+// Grown returns how many bytes the arena has allocated since Reset, in addition to those that it has reused.
+func (a *Arena) Grown() int { return a.grown }
+
+// Allow lets the arena grow by n more bytes. Beyond that its methods panic with a [*DataError], so that no decoder or transform
+// needs a check of its own. The engine sets the limit for each record, and makes a record error of the panic. Allow(0) and Reset
+// remove the limit.
+func (a *Arena) Allow(n int) {
+	if a.limit = 0; n > 0 {
+		a.limit = a.grown + n
+	}
+}
+
+// grow counts memory before it is allocated.
+func (a *Arena) grow(n int) {
+	if a.limit > 0 && n > a.limit-a.grown {
+		panic(DataErrorf("the values of the record take more memory than one record may; split the record, or use a schema with fewer fields"))
+	}
+	a.grown += n
 }
 
 // Bytes returns n zeroed bytes.
-func (a *Arena) Bytes(n int) []byte { return a.bytes.take(n) }
+func (a *Arena) Bytes(n int) []byte { return a.bytes.take(a, n) }
 
 // Copy returns a copy of b in the arena.
 func (a *Arena) Copy(b []byte) []byte {
-	out := a.bytes.take(len(b))
+	out := a.bytes.take(a, len(b))
 	copy(out, b)
 	return out
 }
@@ -29,18 +52,18 @@ func (a *Arena) Copy(b []byte) []byte {
 func (a *Arena) CopyString(b []byte) Value { return StringOf(a.Copy(b)) }
 
 // Values returns n null values.
-func (a *Arena) Values(n int) []Value { return a.values.take(n) }
+func (a *Arena) Values(n int) []Value { return a.values.take(a, n) }
 
 // Entries returns n zeroed map entries.
-func (a *Arena) Entries(n int) []MapEntry { return a.entries.take(n) }
+func (a *Arena) Entries(n int) []MapEntry { return a.entries.take(a, n) }
 
 // Headers returns n zeroed headers.
-func (a *Arena) Headers(n int) []Header { return a.headers.take(n) }
+func (a *Arena) Headers(n int) []Header { return a.headers.take(a, n) }
 
 // Struct returns a struct of schema s whose fields are all null.
 func (a *Arena) Struct(s *Schema) *Struct {
-	st := &a.structs.take(1)[0]
-	st.Schema, st.Values = s, a.values.take(len(s.fields))
+	st := &a.structs.take(a, 1)[0]
+	st.Schema, st.Values = s, a.values.take(a, len(s.fields))
 	return st
 }
 
@@ -53,6 +76,7 @@ func (a *Arena) Reset() {
 	a.entries.reset()
 	a.structs.reset()
 	a.headers.reset()
+	a.grown, a.limit = 0, 0
 }
 
 // Limits of a slab in bytes, whatever its element type. slabKeep covers an ordinary batch, so that
@@ -76,7 +100,7 @@ func (s *slab[T]) elements(bytes int) int {
 	return max(bytes/int(unsafe.Sizeof(one)), 1)
 }
 
-func (s *slab[T]) take(n int) []T {
+func (s *slab[T]) take(a *Arena, n int) []T {
 	for s.cur < len(s.chunks) {
 		c := s.chunks[s.cur]
 		if n <= len(c)-s.used {
@@ -89,6 +113,8 @@ func (s *slab[T]) take(n int) []T {
 	if len(s.chunks) > 0 {
 		size = min(2*len(s.chunks[len(s.chunks)-1]), s.elements(slabMost))
 	}
+	var one T
+	a.grow(max(size, n) * int(unsafe.Sizeof(one)))
 	c := make([]T, max(size, n))
 	s.chunks = append(s.chunks, c)
 	s.cur, s.used = len(s.chunks)-1, n

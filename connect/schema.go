@@ -2,7 +2,11 @@
 
 package connect
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // Type is the type of a schema, one of the twelve of Kafka Connect's Schema.Type. Logical types are
 // one of these with a name.
@@ -74,6 +78,8 @@ type Schema struct {
 	key      *Schema
 	elem     *Schema
 	hash     uint64
+	size     int
+	depth    int
 }
 
 // Type returns the schema type.
@@ -145,10 +151,8 @@ func (s *Schema) Equal(o *Schema) bool {
 	if s.hasDef && !Equal(s.def, o.def) {
 		return false
 	}
-	for _, p := range s.params {
-		if v, ok := o.Param(p.Key); !ok || v != p.Value {
-			return false
-		}
+	if !equalParams(s.params, o.params) {
+		return false
 	}
 	for i := range s.fields {
 		if s.fields[i].Name != o.fields[i].Name || !s.fields[i].Schema.Equal(o.fields[i].Schema) {
@@ -156,6 +160,15 @@ func (s *Schema) Equal(o *Schema) bool {
 		}
 	}
 	return s.key.Equal(o.key) && s.elem.Equal(o.elem)
+}
+
+// equalParams compares parameters of the same number in any order.
+func equalParams(a, b []Param) bool {
+	if slices.Equal(a, b) {
+		return true
+	}
+	byKey := func(x, y Param) int { return strings.Compare(x.Key, y.Key) }
+	return slices.Equal(slices.SortedFunc(slices.Values(a), byKey), slices.SortedFunc(slices.Values(b), byKey))
 }
 
 // String returns a short description for error messages: the type, followed by the name if there is

@@ -5,6 +5,7 @@ package connect
 import (
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"strconv"
 )
 
@@ -13,7 +14,12 @@ import (
 type Builder struct {
 	s   Schema
 	err error
+	// params has the indexes of the parameters once there are many, such as the symbols of an enum.
+	params map[string]int
 }
+
+// fewParams is the number of parameters that are searched without an index.
+const fewParams = 16
 
 // Schemas of the primitive and logical types without further attributes.
 var (
@@ -102,14 +108,29 @@ func (b *Builder) Doc(d string) *Builder { b.s.doc = d; return b }
 
 // Param sets a parameter. Setting it again replaces the value but keeps the position.
 func (b *Builder) Param(key, value string) *Builder {
-	for i := range b.s.params {
-		if b.s.params[i].Key == key {
-			b.s.params[i].Value = value
-			return b
-		}
+	if i := b.paramIndex(key); i >= 0 {
+		b.s.params[i].Value = value
+		return b
 	}
 	b.s.params = append(b.s.params, Param{key, value})
 	return b
+}
+
+// paramIndex returns the index of a parameter, or -1.
+func (b *Builder) paramIndex(key string) int {
+	if len(b.s.params) <= fewParams {
+		return slices.IndexFunc(b.s.params, func(p Param) bool { return p.Key == key })
+	}
+	if b.params == nil {
+		b.params = map[string]int{}
+	}
+	for i := len(b.params); i < len(b.s.params); i++ {
+		b.params[b.s.params[i].Key] = i
+	}
+	if i, ok := b.params[key]; ok {
+		return i
+	}
+	return -1
 }
 
 // Default sets the default value; null removes it. The value is cloned. Build checks that it
@@ -147,7 +168,8 @@ func (b *Builder) fail(err error) {
 }
 
 // Build returns the schema, or the first error: a duplicate field, an array or map without the
-// schemas of its elements, or a default value that does not match.
+// schemas of its elements, a default value that does not match, or a schema that is too large (see
+// [Schema.Size]) or nested deeper than 1000.
 func (b *Builder) Build() (*Schema, error) {
 	if b.err != nil {
 		return nil, b.err
@@ -158,6 +180,9 @@ func (b *Builder) Build() (*Schema, error) {
 		return nil, fmt.Errorf("build schema: array without element schema")
 	case s.typ == TypeMap && (s.key == nil || s.elem == nil):
 		return nil, fmt.Errorf("build schema: map without key or value schema")
+	}
+	if err := s.measure(); err != nil {
+		return nil, err
 	}
 	if s.hasDef {
 		plain := s // the schema of a default struct has no default itself

@@ -76,6 +76,9 @@ type SourceTaskContext struct {
 	TimeOrder bool
 	// MaxIdle is max.task.idle.ms of the connector.
 	MaxIdle time.Duration
+	// MemoryLimit is memory.max.bytes of the connector; 0 for none. The engine counts the records that Poll has returned. A task
+	// keeps what it reads ahead well below the limit.
+	MemoryLimit int64
 	// AtLeastOnce is set if records are not written in one transaction with their offsets. After a crash, records
 	// may exist whose offsets were never committed.
 	AtLeastOnce bool
