@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // flattenPlugins returns Flatten.
@@ -27,6 +28,7 @@ type flatten struct {
 	delimiter string
 	known     schemaCache[*flatPlan]
 	prefix    []byte
+	budget    budget.Budget // of the current plan, whose names grow with each level
 }
 
 // flatPlan is the flat schema of a nested one.
@@ -148,6 +150,7 @@ func (f *flatten) entries(a *connect.Arena, out, m []connect.MapEntry, clash boo
 // optional.
 func (f *flatten) plan(s *connect.Schema) (*flatPlan, error) {
 	b, root := copySchemaBasics(s), &flatLevel{}
+	f.budget = budget.Budget{}
 	if err := f.level(b, root, s, "", s.Optional()); err != nil {
 		return nil, err
 	}
@@ -160,6 +163,9 @@ func (f *flatten) plan(s *connect.Schema) (*flatPlan, error) {
 
 func (f *flatten) level(b *connect.Builder, to *flatLevel, s *connect.Schema, prefix string, optional bool) error {
 	for _, field := range s.Fields() {
+		if !f.budget.Spend(len(prefix) + len(f.delimiter)) {
+			return connect.DataErrorf("flatten: the schema is %w", f.budget.Err())
+		}
 		name := field.Name
 		if prefix != "" {
 			name = prefix + f.delimiter + name

@@ -180,7 +180,7 @@ func rescale(d *connect.Decimal, scale int32) (*connect.Decimal, bool) {
 	if d.Unscaled.Sign() == 0 {
 		return &connect.Decimal{Unscaled: d.Unscaled, Scale: scale}, true
 	}
-	if d.Scale > scale || scale-d.Scale > maxRescale {
+	if d.Scale > scale || int64(scale)-int64(d.Scale) > maxRescale {
 		return nil, false
 	}
 	factor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale-d.Scale)), nil)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // Mismatch is a kind of incompatibility.
@@ -40,6 +42,9 @@ type Incompatibility struct {
 func CanRead(reader, writer *Schema) ([]Incompatibility, error) {
 	c := comparison{known: map[schemaPair]*verdict{}}
 	v := c.compare("", reader, writer)
+	if err := c.budget.Err(); err != nil {
+		return nil, err
+	}
 	return v.found, c.err
 }
 
@@ -66,10 +71,6 @@ func (i Incompatibility) description(reader, writer string) string {
 	return "The field '" + i.Detail + "' at " + at + " in the " + reader + " schema has no default value and is missing in the " + writer + " schema"
 }
 
-// maxPairs bounds a comparison: unions of thousands of records with each other would take
-// all memory.
-const maxPairs = 1 << 18
-
 type schemaPair struct{ reader, writer *Schema }
 
 // verdict is what is known of a pair. While a pair is being compared it counts as
@@ -77,18 +78,22 @@ type schemaPair struct{ reader, writer *Schema }
 type verdict struct{ found []Incompatibility }
 
 type comparison struct {
-	known map[schemaPair]*verdict
-	path  []string
-	err   error
+	known  map[schemaPair]*verdict
+	path   []string
+	err    error
+	budget budget.Budget
 }
 
 func (c *comparison) compare(token string, reader, writer *Schema) *verdict {
 	pair := schemaPair{reader, writer}
+	if !c.budget.Enter() {
+		return &verdict{}
+	}
+	defer c.budget.Leave()
 	if v := c.known[pair]; v != nil {
 		return v
 	}
-	if len(c.known) >= maxPairs {
-		c.err = fmt.Errorf("more than %d pairs of types to compare", maxPairs)
+	if !c.budget.Spend(budget.Step + reader.OwnSize() + writer.OwnSize()) {
 		return &verdict{}
 	}
 	c.known[pair] = &verdict{}
@@ -100,7 +105,23 @@ func (c *comparison) compare(token string, reader, writer *Schema) *verdict {
 }
 
 func (c *comparison) mismatch(t Mismatch, detail string, below ...string) []Incompatibility {
-	return []Incompatibility{{Type: t, Path: c.pointer(below...), Detail: detail}}
+	if c.budget.Err() != nil {
+		return nil
+	}
+	found := Incompatibility{Type: t, Path: c.pointer(below...), Detail: detail}
+	c.budget.Spend(len(found.Path) + len(detail))
+	return []Incompatibility{found}
+}
+
+// add appends reasons, up to a limit. Like Java, it repeats those of a type for each field that has the type.
+func (c *comparison) add(found, more []Incompatibility) []Incompatibility {
+	for _, i := range more {
+		if len(found) >= budget.Reasons || !c.budget.Spend(len(i.Path)+len(i.Detail)) {
+			break
+		}
+		found = append(found, i)
+	}
+	return found
 }
 
 var pointerEscape = strings.NewReplacer("~", "~0", "/", "~1")
@@ -129,7 +150,7 @@ func (c *comparison) calculate(reader, writer *Schema) []Incompatibility {
 	case Fixed:
 		found := c.names(reader, writer)
 		if reader.Size != writer.Size {
-			found = append(found, c.mismatch(FixedSizeMismatch, fmt.Sprintf("expected: %d, found: %d", writer.Size, reader.Size), "size")...)
+			found = c.add(found, c.mismatch(FixedSizeMismatch, fmt.Sprintf("expected: %d, found: %d", writer.Size, reader.Size), "size"))
 		}
 		return found
 	case Enum:
@@ -146,7 +167,7 @@ func (c *comparison) calculate(reader, writer *Schema) []Incompatibility {
 func (c *comparison) unions(reader, writer *Schema) (found []Incompatibility) {
 	for i, branch := range writer.Union {
 		if len(c.compare(strconv.Itoa(i), reader, branch).found) > 0 {
-			found = append(found, c.mismatch(MissingUnionBranch, lacking(branch), strconv.Itoa(i))...)
+			found = c.add(found, c.mismatch(MissingUnionBranch, lacking(branch), strconv.Itoa(i)))
 		}
 	}
 	return found
@@ -159,7 +180,7 @@ func upper(s *Schema) string { return strings.ToUpper(s.Type.String()) }
 func (c *comparison) differentTypes(reader, writer *Schema) (found []Incompatibility) {
 	if writer.Type == Union {
 		for i, branch := range writer.Union {
-			found = append(found, c.compare(strconv.Itoa(i), reader, branch).found...)
+			found = c.add(found, c.compare(strconv.Itoa(i), reader, branch).found)
 		}
 		return found
 	}
@@ -245,12 +266,12 @@ func (c *comparison) fields(reader, writer *Schema) (found []Incompatibility) {
 		source := c.source(f, writer, written)
 		switch {
 		case source != nil:
-			found = append(found, c.compare("type", f.Schema, source.Schema).found...)
+			found = c.add(found, c.compare("type", f.Schema, source.Schema).found)
 		case f.Default != nil:
 		case f.Schema.Type == Enum && f.Schema.Default != nil:
-			found = append(found, c.compare("type", f.Schema, writer).found...)
+			found = c.add(found, c.compare("type", f.Schema, writer).found)
 		default:
-			found = append(found, c.mismatch(ReaderFieldMissingDefaultValue, f.Name)...)
+			found = c.add(found, c.mismatch(ReaderFieldMissingDefaultValue, f.Name))
 		}
 	}
 	c.path = c.path[:len(c.path)-2]
@@ -263,7 +284,7 @@ func (c *comparison) source(f *Field, writer *Schema, written map[string]*Field)
 	found := written[f.Name]
 	for i, alias := range f.Aliases {
 		other := written[alias]
-		if other == nil || slices.Contains(f.Aliases[:i], alias) {
+		if other == nil || !c.budget.Spend(i*budget.Compare) || slices.Contains(f.Aliases[:i], alias) {
 			continue
 		}
 		if found != nil {

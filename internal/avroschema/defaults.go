@@ -47,6 +47,9 @@ func checkUnionDefault(s *Schema, v *JSON, depth int) string {
 			return ""
 		}
 	}
+	if depth > 0 { // another branch further out may fit, so the text has to be cheap
+		return v.String() + " not a " + typeText(s)
+	}
 	return v.String() + " not a " + s.String()
 }
 

@@ -10,6 +10,8 @@ import (
 	"io"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // JSONKind is the kind of a JSON value.
@@ -46,6 +48,8 @@ type Member struct {
 const (
 	maxText  = 16 << 20
 	maxDepth = 200
+	// maxNumber is the length of a number, as in Jackson.
+	maxNumber = 1000
 )
 
 // ParseJSON parses one JSON value; no other text may follow.
@@ -58,7 +62,7 @@ func ParseJSON(text []byte) (*JSON, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	v, err := readJSON(d, 0)
+	v, err := readJSON(&reader{Decoder: d}, 0)
 	if err != nil {
 		return nil, fmt.Errorf("parse JSON: %w", err)
 	}
@@ -68,7 +72,16 @@ func ParseJSON(text []byte) (*JSON, error) {
 	return v, nil
 }
 
-func readJSON(d *json.Decoder, depth int) (*JSON, error) {
+// reader reads one text.
+type reader struct {
+	*json.Decoder
+	budget budget.Budget
+}
+
+func readJSON(d *reader, depth int) (*JSON, error) {
+	if !d.budget.Spend(budget.Step) {
+		return nil, d.budget.Err()
+	}
 	if depth > maxDepth {
 		return nil, fmt.Errorf("nested deeper than %d", maxDepth)
 	}
@@ -88,6 +101,9 @@ func readJSON(d *json.Decoder, depth int) (*JSON, error) {
 	case bool:
 		return &JSON{Kind: JSONBool, Bool: t}, nil
 	case json.Number:
+		if len(t) > maxNumber {
+			return nil, fmt.Errorf("a number has more than %d characters", maxNumber)
+		}
 		return readNumber(t.String()), nil
 	case string:
 		return &JSON{Kind: JSONString, Text: t}, nil
@@ -95,7 +111,7 @@ func readJSON(d *json.Decoder, depth int) (*JSON, error) {
 	return &JSON{Kind: JSONNull}, nil
 }
 
-func readArray(d *json.Decoder, depth int) (*JSON, error) {
+func readArray(d *reader, depth int) (*JSON, error) {
 	v := &JSON{Kind: JSONArray}
 	for d.More() {
 		e, err := readJSON(d, depth+1)
@@ -108,7 +124,7 @@ func readArray(d *json.Decoder, depth int) (*JSON, error) {
 	return v, err
 }
 
-func readObject(d *json.Decoder, depth int) (*JSON, error) {
+func readObject(d *reader, depth int) (*JSON, error) {
 	v := &JSON{Kind: JSONObject}
 	index := map[string]int{}
 	for d.More() {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javanum"
 )
 
@@ -18,7 +19,10 @@ func Normalize(s *Schema) *Schema {
 	return n.schema(s)
 }
 
-type normalizer struct{ named map[*Schema]*Schema }
+type normalizer struct {
+	named  map[*Schema]*Schema
+	budget budget.Budget // defaults that exceed it stay as they are
+}
 
 func (n *normalizer) schema(s *Schema) *Schema {
 	if s == nil {
@@ -41,7 +45,7 @@ func (n *normalizer) schema(s *Schema) *Schema {
 	}
 	for i := range s.Fields {
 		f := s.Fields[i]
-		if f.Default != nil {
+		if f.Default != nil && f.Schema.SpendDefault(f.Default, &n.budget) {
 			f.Default = normalDefault(f.Schema, f.Default, 0)
 		}
 		f.Schema = n.schema(f.Schema)

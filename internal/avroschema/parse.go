@@ -3,9 +3,12 @@
 package avroschema
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // ParseError reports which rule a schema breaks. Path is a JSON pointer into the text.
@@ -26,6 +29,8 @@ type Options struct {
 	// LaxDefaults accepts defaults that do not fit the type of their field, as texts that
 	// were registered long ago may have.
 	LaxDefaults bool
+	// Budget is shared by a schema and its references; nil for one of its own.
+	Budget *budget.Budget
 }
 
 // Parse reads a schema text. known are schemas that it may refer to by name, with all
@@ -41,13 +46,14 @@ func (o Options) Parse(text string, known ...*Schema) (*Schema, error) {
 	if err != nil {
 		return nil, &ParseError{Rule: err.Error()}
 	}
-	p := parser{options: o, names: map[string]*Schema{}}
+	p := parser{options: o, names: map[string]*Schema{}, budget: cmp.Or(o.Budget, &budget.Budget{})}
+	seen := map[*Schema]bool{}
 	for _, k := range known {
-		Walk(k, func(s *Schema) {
-			if s.Type.Named() {
+		walk(k, func(s *Schema) {
+			if p.budget.Spend(entrySize+len(s.Namespace)+len(s.Name)) && s.Type.Named() {
 				p.names[s.FullName()] = s
 			}
-		})
+		}, seen)
 	}
 	return p.schema(v, "", "", 0)
 }
@@ -75,6 +81,7 @@ func walk(s *Schema, visit func(*Schema), seen map[*Schema]bool) {
 type parser struct {
 	options Options
 	names   map[string]*Schema
+	budget  *budget.Budget
 }
 
 func fail(path, format string, args ...any) error {
@@ -82,8 +89,8 @@ func fail(path, format string, args ...any) error {
 }
 
 func (p *parser) schema(v *JSON, path, space string, depth int) (*Schema, error) {
-	if depth > maxDepth {
-		return nil, fail(path, "nested deeper than %d", maxDepth)
+	if !p.budget.Spend(budget.Step + len(path) + len(space)) {
+		return nil, fail("", "%v", p.budget.Err())
 	}
 	switch v.Kind {
 	case JSONString:
@@ -198,6 +205,9 @@ func (p *parser) named(v *JSON, t Type, path, space string) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !p.budget.Spend(len(aliases) * len(s.Namespace)) {
+		return nil, fail("", "%v", p.budget.Err())
+	}
 	for i, a := range aliases {
 		if err := checkParts(a); err != nil {
 			return nil, fail(path+"/aliases/"+strconv.Itoa(i), "%v", err)
@@ -261,6 +271,9 @@ func (p *parser) field(v *JSON, path, space string, depth int) (f Field, err err
 		return f, err
 	}
 	if f.Default != nil && !p.options.LaxDefaults {
+		if !f.Schema.SpendDefault(f.Default, p.budget) {
+			return f, fail(path+"/default", "%v", p.budget.Err())
+		}
 		if rule := checkDefault(f.Schema, f.Default, 0); rule != "" {
 			return f, fail(path+"/default", "invalid default for field %s: %s", name, rule)
 		}

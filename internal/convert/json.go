@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // Keys of the JsonConverter.
@@ -144,8 +145,7 @@ func (j *JSON) ToConnect(a *connect.Arena, _ string, data []byte) (*connect.Sche
 		if err != nil {
 			return nil, connect.Value{}, asReadError(err)
 		}
-		v, err = j.read.value(a, j.fixed, v)
-		return j.fixed, v, asDataError(err)
+		return j.payload(a, j.fixed, v, len(data))
 	default:
 		return j.readEnvelope(a, data)
 	}
@@ -170,8 +170,16 @@ func (j *JSON) readEnvelope(a *connect.Arena, data []byte) (*connect.Schema, con
 		v, err := ParseJSON(a, e.payloadText) // schemaless numbers
 		return nil, v, asReadError(err)
 	}
-	v, err := j.read.value(a, s, e.payload)
-	return s, v, asDataError(err)
+	return j.payload(a, s, e.payload, len(data))
+}
+
+// payload reads a payload as a value of s. size is that of the message.
+func (j *JSON) payload(a *connect.Arena, s *connect.Schema, v connect.Value, size int) (*connect.Schema, connect.Value, error) {
+	v, err := j.read.value(a, s, v)
+	if err != nil {
+		return s, v, asDataError(err)
+	}
+	return s, v, budget.Value(s, v, size)
 }
 
 // asReadError words a syntax error as Kafka Connect does, since users search for that text.

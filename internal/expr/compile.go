@@ -46,6 +46,8 @@ type compiler struct {
 	reads  []string // the extra names that were met
 	loops  []loop
 	slots  int
+	meters map[ast.Node]meter
+	folded int // the size of the constants so far
 }
 
 type variable struct {
@@ -67,7 +69,7 @@ func constant(v connect.Value, typ static) compiled {
 	return compiled{eval: func(*Env) (connect.Value, error) { return v, nil }, typ: typ, constant: true, value: v}
 }
 
-func (c *compiler) compile(n ast.Node) (compiled, error) {
+func (c *compiler) node(n ast.Node) (compiled, error) {
 	switch n := n.(type) {
 	case *ast.NilNode:
 		return constant(connect.Null(), nullType), nil
@@ -134,6 +136,9 @@ func (c *compiler) fold(in compiled, isConstant bool) (compiled, error) {
 	v, err := in.eval(e)
 	if err != nil {
 		return in, err
+	}
+	if c.folded += connect.SizeOf(v, 4*MaxMemory); c.folded > 4*MaxMemory {
+		return in, &Error{Source: c.source, Reason: fmt.Sprintf("the constants of the expression take more than %d MiB", 4*MaxMemory>>20)}
 	}
 	return constant(connect.Clone(v), typeOf(v)), nil
 }

@@ -42,11 +42,12 @@ type Env struct {
 	// Extra are the values of the extra names, in the order given to Compile.
 	Extra []connect.Value
 
-	vars   []connect.Value // variables and the elements of loops
-	args   []connect.Value // arguments of the calls that are open
-	zones  map[string]*time.Location
-	steps  int
-	memory int
+	vars    []connect.Value // variables and the elements of loops
+	args    []connect.Value // arguments of the calls that are open
+	zones   map[string]*time.Location
+	steps   int
+	memory  int
+	touched int // see maxTouched
 }
 
 // evaluator works out one node.
@@ -111,7 +112,7 @@ func (p *Program) Reads(extra string) bool { return slices.Contains(p.reads, ext
 // arena or in the record. The error is a *connect.DataError that names the field and
 // wraps an *Error.
 func (p *Program) Eval(e *Env) (connect.Value, error) {
-	e.steps, e.memory, e.args = MaxSteps, MaxMemory, e.args[:0]
+	e.steps, e.memory, e.touched, e.args = MaxSteps, MaxMemory, 0, e.args[:0]
 	if cap(e.vars) < p.slots {
 		e.vars = make([]connect.Value, p.slots)
 	}

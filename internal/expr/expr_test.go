@@ -328,14 +328,19 @@ func TestFields(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	for source, want := range map[string]string{
-		`all(1..2000, all(1..2000, # > 0 || offset > 0))`:                      "visits more than",
-		`map(1..1000, map(1..1000, map(1..1000, # + offset)))`:                 "more than",
-		`reduce(1..100000, #acc + topic + "xxxxxxxxxxxxxxxxxxxxxxxxxxxx", "")`: "makes more than 16 MiB of values",
-		`repeat(topic, 100000000)`:                                             "makes more than 16 MiB of values",
-		`offset..(offset + 10000000)`:                                          "visits more than",
-		`reduce(1..64, #acc * #acc, decimal(offset))`:                          "the number has more than 10000 digits",
-		`decimal("1e9999") + decimal("1e-9999")`:                               "the number has more than 10000 digits",
-		`replace(repeat(topic, 1000), "o", repeat("y", 100000))`:               "makes more than 16 MiB",
+		`all(1..2000, all(1..2000, # > 0 || offset > 0))`:                                                         "visits more than",
+		`map(1..1000, map(1..1000, map(1..1000, # + offset)))`:                                                    "more than",
+		`reduce(1..100000, #acc + topic + "xxxxxxxxxxxxxxxxxxxxxxxxxxxx", "")`:                                    "makes more than 16 MiB of values",
+		`reduce(1..100, [#acc, #acc], offset)`:                                                                    "works on more than",
+		`let s = repeat(topic, 1000000); map(1..100000, s)`:                                                       "works on more than",
+		`let s = repeat(topic, 1000000); any(1..100000, s contains "?")`:                                          "works on more than",
+		`let a = [repeat(topic, 1000000)]; ` + strings.Repeat("map(", 40) + "a" + strings.Repeat(", [#, #])", 40): "works on more than",
+		"[" + strings.Repeat(`repeat("x", 16000000), `, 100) + "offset]":                                          "the constants of the expression",
+		`repeat(topic, 100000000)`:                                                                                "makes more than 16 MiB of values",
+		`offset..(offset + 10000000)`:                                                                             "visits more than",
+		`reduce(1..64, #acc * #acc, decimal(offset))`:                                                             "the number has more than 10000 digits",
+		`decimal("1e9999") + decimal("1e-9999")`:                                                                  "the number has more than 10000 digits",
+		`replace(repeat(topic, 1000), "o", repeat("y", 100000))`:                                                  "makes more than 16 MiB",
 	} {
 		_, err := eval(t, source)
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -2,18 +2,28 @@
 
 package jsonschema
 
+import (
+	"slices"
+
+	"github.com/connectd/connectd/internal/budget"
+)
+
 // Check returns the changes because of which the new schema does not accept everything that the
 // old one did, by the rules of Confluent Schema Registry (with the policy STRICT).
 //
 // Schemas can be recursive. A pair that is being compared is assumed to be compatible when the
 // comparison reaches it again. If it turns out not to be, the comparison is repeated with that
-// result, until nothing changes.
-func Check(old, now *Schema) []Difference {
+// result, until nothing changes. The error says that the schemas are too complex to compare.
+func Check(old, now *Schema) ([]Difference, error) {
+	var spent budget.Budget
 	incompatible := map[pair][]Difference{}
 	for {
-		c := &comparison{known: map[pair][]Difference{}, open: map[pair]bool{}, incompatible: incompatible}
+		c := &comparison{known: map[pair][]Difference{}, open: map[pair]bool{}, incompatible: incompatible, budget: &spent}
 		at := &diff{comparison: c}
 		at.compare(old, now)
+		if err := spent.Err(); err != nil {
+			return nil, err
+		}
 		found := map[pair][]Difference{}
 		for p, list := range c.known {
 			if len(list) > 0 {
@@ -21,7 +31,7 @@ func Check(old, now *Schema) []Difference {
 			}
 		}
 		if !c.assumed || len(found) == len(incompatible) {
-			return at.found
+			return at.found, nil
 		}
 		incompatible = found
 	}
@@ -35,6 +45,7 @@ type comparison struct {
 	open         map[pair]bool
 	incompatible map[pair][]Difference // from the previous pass
 	assumed      bool                  // an open pair was assumed to be compatible
+	budget       *budget.Budget
 }
 
 // diff collects the incompatible differences below a path.
@@ -47,7 +58,14 @@ type diff struct {
 // add adds a change, unless it is compatible.
 func (d *diff) add(change string) {
 	if _, incompatible := descriptions[change]; incompatible {
-		d.found = append(d.found, Difference{change, "#/" + d.path})
+		d.report(change, "")
+	}
+}
+
+// report adds a difference below the path, unless there are enough.
+func (d *diff) report(change, below string) {
+	if len(d.found) < budget.Reasons && d.budget.Spend(len(d.path)+len(below)+len(change)) {
+		d.found = append(d.found, Difference{change, "#/" + join(d.path, below)})
 	}
 }
 
@@ -55,6 +73,9 @@ func (d *diff) addAt(name, change string) { d.at(name, func() { d.add(change) })
 
 // at runs compare with a longer path.
 func (d *diff) at(name string, compare func()) {
+	if !d.budget.Spend(len(d.path) + len(name)) {
+		return
+	}
 	old := d.path
 	d.path = join(d.path, name)
 	compare()
@@ -85,6 +106,10 @@ func (d *diff) compare(old, now *Schema) {
 	case now == nil:
 		return
 	}
+	if !d.budget.Enter() {
+		return
+	}
+	defer d.budget.Leave()
 	old, now = referred(old), referred(now)
 	p := pair{old, now}
 	list, known := d.known[p]
@@ -97,13 +122,15 @@ func (d *diff) compare(old, now *Schema) {
 	default:
 		d.open[p] = true
 		inner := diff{comparison: d.comparison}
-		inner.types(old, now)
+		if d.budget.Spend(old.cost() + now.cost()) {
+			inner.types(old, now)
+		}
 		list = inner.found
 		d.known[p] = list
 		delete(d.open, p)
 	}
-	for _, f := range list {
-		d.found = append(d.found, Difference{f.Type, "#/" + join(d.path, f.Path[2:])})
+	for _, f := range list[:min(len(list), max(budget.Reasons-len(d.found), 0))] {
+		d.report(f.Type, f.Path[2:])
 	}
 }
 
@@ -187,16 +214,11 @@ func (d *diff) enums(old, now *Schema) {
 }
 
 func contains(all, some []*JSON) bool {
-	for _, v := range some {
-		found := false
-		for _, o := range all {
-			found = found || o.Equal(v)
-		}
-		if !found {
-			return false
-		}
+	known := make(map[string]bool, len(all))
+	for _, v := range all {
+		known[Normalize(v).String()] = true
 	}
-	return true
+	return !slices.ContainsFunc(some, func(v *JSON) bool { return !known[Normalize(v).String()] })
 }
 
 // combined compares two combinations: as many parts as possible must be compatible, in any order.
@@ -208,7 +230,7 @@ func (d *diff) combined(old, now *Schema) {
 			return
 		}
 	}
-	before, after := distinct(old.Parts), distinct(now.Parts)
+	before, after := d.distinct(old.Parts), d.distinct(now.Parts)
 	switch {
 	case len(before) < len(after) && now.Criterion == AllOf:
 		d.add("PRODUCT_TYPE_EXTENDED")
@@ -217,6 +239,9 @@ func (d *diff) combined(old, now *Schema) {
 	}
 	edges := make([][]int, len(before))
 	for i, a := range before {
+		if d.budget.Err() != nil {
+			return
+		}
 		for j, b := range after {
 			if len(d.try(a, b)) == 0 {
 				edges[i] = append(edges[i], j)
@@ -228,10 +253,13 @@ func (d *diff) combined(old, now *Schema) {
 	}
 }
 
-func distinct(parts []*Schema) []*Schema {
+func (d *diff) distinct(parts []*Schema) []*Schema {
 	var list []*Schema
 next:
 	for _, p := range parts {
+		if !d.budget.Spend(p.source.Size() * (1 + len(list)/8)) {
+			break
+		}
 		for _, o := range list {
 			if o.same(p) {
 				continue next

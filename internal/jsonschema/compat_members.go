@@ -3,9 +3,9 @@
 package jsonschema
 
 import (
-	"slices"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javamap"
 )
 
@@ -15,9 +15,9 @@ func (s *Schema) open() bool {
 }
 
 // other returns the schema for a property or item that is not listed, if there is one.
-func (s *Schema) other(name string) *Schema {
+func (d *diff) other(s *Schema, name string) *Schema {
 	for _, p := range s.patterns {
-		if p.pattern.MatchString(name) {
+		if d.budget.Spend(budget.Step+len(name)*p.length) && p.pattern.MatchString(name) {
 			return p.schema
 		}
 	}
@@ -35,7 +35,7 @@ func (d *diff) removed(now, member *Schema, name, what string) {
 	if now.open() {
 		return
 	}
-	if other := now.other(name); other != nil {
+	if other := d.other(now, name); other != nil {
 		if found := d.try(member, other); len(found) > 0 {
 			d.found = append(d.found, found...)
 			d.add(what + "_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL")
@@ -50,7 +50,7 @@ func (d *diff) removed(now, member *Schema, name, what string) {
 // added compares a property or item that only the new schema lists with what the old one accepts
 // in its place, if that is limited.
 func (d *diff) added(old, member *Schema, name, what string) {
-	if other := old.other(name); other != nil {
+	if other := d.other(old, name); other != nil {
 		if found := d.try(other, member); len(found) > 0 {
 			d.found = append(d.found, found...)
 			d.add(what + "_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL")
@@ -101,7 +101,7 @@ func propertyNames(old, now *Schema) []string {
 		names = append(names, p.Name)
 	}
 	for _, p := range now.Properties {
-		if !slices.Contains(names, p.Name) {
+		if old.Property(p.Name) == nil {
 			names = append(names, p.Name)
 		}
 	}
@@ -140,6 +140,9 @@ func (d *diff) property(old, now *Schema, name string) {
 
 func (d *diff) dependencies(old, now *Schema) {
 	for _, after := range now.dependencies {
+		if !d.budget.Spend(budget.Compare*len(old.dependencies) + budget.Step*len(after.required)) {
+			return
+		}
 		var before *dependency
 		for i := range old.dependencies {
 			if o := &old.dependencies[i]; o.name == after.name && (o.schema == nil) == (after.schema == nil) {

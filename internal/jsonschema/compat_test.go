@@ -59,7 +59,11 @@ func TestSchemasAreComparedLikeConfluent(t *testing.T) {
 			continue
 		}
 		got := []string{}
-		for _, d := range Check(old, now) {
+		differences, err := Check(old, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range differences {
 			got = append(got, d.Describe("%s", "%s"))
 		}
 		if diff := cmp.Diff(r.Messages, got); diff != "" {

@@ -5,6 +5,7 @@ package jsonschema
 import (
 	"math/big"
 	"strconv"
+	"strings"
 
 	"github.com/connectd/connectd/internal/avroschema"
 )
@@ -40,8 +41,15 @@ func decimal(v *JSON) *big.Rat {
 	if v == nil || v.Kind != avroschema.JSONNumber || len(v.Text) > 1000 {
 		return nil
 	}
-	if _, err := strconv.ParseFloat(v.Text, 64); err != nil {
+	f, err := strconv.ParseFloat(v.Text, 64)
+	if err != nil {
 		return nil
+	}
+	if f == 0 { // also if the exponent is too small
+		if digits, _, _ := strings.Cut(strings.ToLower(v.Text), "e"); strings.Trim(digits, "-0.") != "" {
+			return nil
+		}
+		return new(big.Rat)
 	}
 	r, _ := new(big.Rat).SetString(v.Text)
 	return r

@@ -3,11 +3,13 @@
 package jsonschema
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
 
 	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // defaultBase is the address of a document without an id.
@@ -17,6 +19,10 @@ const defaultBase = "mem://input"
 type document struct {
 	root *JSON
 	base *url.URL
+	// address is the text of base.
+	address string
+	// ids are the schemas by their ids and anchors; nil until one is looked for.
+	ids map[string]*JSON
 	// legacy is draft 4, whose schemas have an id instead of an $id. modern is a draft after 7,
 	// where $ref can have other keywords next to it.
 	legacy, modern bool
@@ -25,6 +31,16 @@ type document struct {
 type loader struct {
 	documents map[string]*document // by address
 	targets   map[string]*Schema   // by address and fragment
+	budget    budget.Budget
+}
+
+// spend spends for looking up the keywords of an object, and for the lists among them.
+func (l *loader) spend(v *JSON) bool {
+	n := budget.Step
+	for _, m := range v.Members {
+		n += budget.Step / 8 * (1 + len(m.Value.Items) + len(m.Value.Members))
+	}
+	return l.budget.Spend(n)
 }
 
 // Parse parses a schema. references are the texts of the schemas that it refers to, directly or
@@ -68,6 +84,7 @@ func newDocument(v *JSON, address string) (*document, error) {
 			d.base = own
 		}
 	}
+	d.address = d.base.String()
 	return d, nil
 }
 
@@ -87,6 +104,10 @@ func textOf(v *JSON) string {
 
 // load parses a schema within a document.
 func (l *loader) load(v *JSON, d *document) (*Schema, error) {
+	if !l.spend(v) || !l.budget.Enter() {
+		return nil, l.budget.Err()
+	}
+	defer l.budget.Leave()
 	switch v.Kind {
 	case avroschema.JSONBool:
 		if v.Bool {
@@ -126,6 +147,7 @@ func (l *loader) object(v *JSON, d *document) (*Schema, error) {
 func (l *loader) reference(ref string, d *document) (*Schema, error) {
 	address, fragment, _ := strings.Cut(ref, "#")
 	target, v := d, (*JSON)(nil)
+	l.budget.Spend(len(ref) + len(d.address))
 	if address != "" {
 		if isMetaSchema(address) {
 			return &Schema{source: avroschema.BoolJSON(true)}, nil
@@ -135,23 +157,26 @@ func (l *loader) reference(ref string, d *document) (*Schema, error) {
 			return nil, fmt.Errorf("$ref %s: %w", ref, err)
 		}
 		if target = l.documents[absolute.String()]; target == nil {
-			if v = findID(d.root, d, absolute.String()); v == nil {
+			if v = l.findID(d, absolute.String()); v == nil {
 				return nil, fmt.Errorf("$ref %s: no reference to this schema is registered", ref)
 			}
 			target = d
 		}
 	}
-	key := target.base.String() + "#" + fragment
+	key := target.address + "#" + fragment
 	if v != nil {
-		key = d.base.String() + " " + ref
+		key = d.address + " " + ref
 	}
 	if known := l.targets[key]; known != nil {
 		return known, nil
 	}
 	if v == nil {
-		v = target.find(fragment)
+		v = l.find(target, fragment)
 	} else if strings.HasPrefix(fragment, "/") {
-		v = pointed(v, fragment)
+		v = l.pointed(v, fragment)
+	}
+	if err := l.budget.Err(); err != nil {
+		return nil, err
 	}
 	if v == nil {
 		return nil, fmt.Errorf("$ref %s: no such schema", ref)
@@ -174,24 +199,24 @@ func isMetaSchema(address string) bool {
 }
 
 // find returns what a fragment refers to: the document, a JSON pointer, or an anchor.
-func (d *document) find(fragment string) *JSON {
+func (l *loader) find(d *document, fragment string) *JSON {
 	if fragment == "" {
 		return d.root
 	}
 	if !strings.HasPrefix(fragment, "/") {
-		return findID(d.root, d, d.base.String()+"#"+fragment)
+		return l.findID(d, d.address+"#"+fragment)
 	}
-	if v := pointed(d.root, fragment); v != nil {
+	if v := l.pointed(d.root, fragment); v != nil {
 		return v
 	}
 	// Confluent finds definitions under both of their names.
 	if rest, ok := strings.CutPrefix(fragment, "/$defs/"); ok {
-		return pointed(d.root, "/definitions/"+rest)
+		return l.pointed(d.root, "/definitions/"+rest)
 	}
 	return nil
 }
 
-func pointed(v *JSON, pointer string) *JSON {
+func (l *loader) pointed(v *JSON, pointer string) *JSON {
 	for part := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
 		if plain, err := url.PathUnescape(part); err == nil {
 			part = plain
@@ -205,35 +230,39 @@ func pointed(v *JSON, pointer string) *JSON {
 			v = v.Items[i]
 			continue
 		}
+		if !l.budget.Spend(budget.Compare * len(membersOf(v))) {
+			return nil
+		}
 		v = v.Get(part)
 	}
 	return v
 }
 
 // findID returns the schema in a document that has an id or anchor.
-func findID(v *JSON, d *document, want string) *JSON {
-	if v == nil {
-		return nil
+func (l *loader) findID(d *document, want string) *JSON {
+	if d.ids == nil {
+		d.ids = map[string]*JSON{}
+		l.collectIDs(d, d.root)
 	}
-	if id := textOf(v.Get(d.idKeyword())); id != "" {
-		if address, err := d.base.Parse(id); err == nil && address.String() == want {
-			return v
+	return d.ids[want]
+}
+
+// collectIDs notes the ids and anchors in v. The first of equal ones counts.
+func (l *loader) collectIDs(d *document, v *JSON) {
+	if id := textOf(v.Get(d.idKeyword())); id != "" && l.budget.Spend(len(d.address)) {
+		if address, err := d.base.Parse(id); err == nil {
+			d.ids[address.String()] = cmp.Or(d.ids[address.String()], v)
 		}
 	}
-	if anchor := textOf(v.Get("$anchor")); anchor != "" && d.base.String()+"#"+anchor == want {
-		return v
+	if anchor := textOf(v.Get("$anchor")); anchor != "" && l.budget.Spend(len(d.address)) {
+		d.ids[d.address+"#"+anchor] = cmp.Or(d.ids[d.address+"#"+anchor], v)
 	}
 	for _, m := range v.Members {
-		if found := findID(m.Value, d, want); found != nil {
-			return found
-		}
+		l.collectIDs(d, m.Value)
 	}
 	for _, item := range v.Items {
-		if found := findID(item, d, want); found != nil {
-			return found
-		}
+		l.collectIDs(d, item)
 	}
-	return nil
 }
 
 func kindName(v *JSON) string {

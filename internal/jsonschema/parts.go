@@ -154,6 +154,9 @@ func (p *parts) types() error {
 
 // typed returns a schema of a kind with the keywords for it.
 func (p *parts) typed(kind Kind) (*Schema, error) {
+	if !p.spend(p.v) { // a list of types can repeat one
+		return nil, p.budget.Err()
+	}
 	s := &Schema{Kind: kind}
 	var err error
 	switch kind {
@@ -171,10 +174,20 @@ func (p *parts) typed(kind Kind) (*Schema, error) {
 			err = p.check(avroschema.JSONString, "pattern", "format")
 		}
 		if pattern := textOf(p.v.Get("pattern")); err == nil && pattern != "" {
-			_, err = javaregex.Compile(pattern)
+			_, err = p.compile(pattern)
 		}
 	}
 	return s, err
+}
+
+// patternCost is the most that a byte of a regular expression usually compiles to.
+const patternCost = 256
+
+func (l *loader) compile(pattern string) (*javaregex.Pattern, error) {
+	if !l.budget.Spend(len(pattern) * patternCost) {
+		return nil, l.budget.Err()
+	}
+	return javaregex.Compile(pattern)
 }
 
 func appendsZero(v *JSON) bool { d := decimal(v); return d != nil && d.Sign() == 0 }
@@ -240,17 +253,17 @@ func (p *parts) properties(s *Schema) error {
 	if err != nil {
 		return err
 	}
-	s.Required = names(p.v.Get("required"))
+	s.Required, s.byName = names(p.v.Get("required")), map[string]*Schema{}
 	for _, m := range membersOf(p.v.Get("properties")) {
 		property, err := p.load(m.Value, p.document)
 		if err != nil {
 			return err
 		}
-		s.Properties = append(s.Properties, Property{m.Name, property})
+		s.Properties, s.byName[m.Name] = append(s.Properties, Property{m.Name, property}), property
 	}
 	javamap.Sort(s.Properties, javamap.DefaultBuckets, func(p Property) string { return p.Name })
 	for _, m := range membersOf(p.v.Get("patternProperties")) {
-		pattern, err := javaregex.Compile(m.Name)
+		pattern, err := p.compile(m.Name)
 		if err != nil {
 			return err
 		}
@@ -258,7 +271,7 @@ func (p *parts) properties(s *Schema) error {
 		if err != nil {
 			return err
 		}
-		s.patterns = append(s.patterns, patternProperty{pattern, property})
+		s.patterns = append(s.patterns, patternProperty{pattern, property, len(m.Name)})
 	}
 	if err := p.dependencies(s); err != nil {
 		return err

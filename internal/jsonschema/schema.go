@@ -4,6 +4,7 @@ package jsonschema
 
 import (
 	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
@@ -66,6 +67,7 @@ type Schema struct {
 	// Unevaluated is the schema of properties or items that no other part evaluates.
 	Unevaluated *Schema
 
+	byName       map[string]*Schema // the properties
 	patterns     []patternProperty
 	dependencies []dependency
 	source       *JSON
@@ -80,6 +82,7 @@ type Property struct {
 type patternProperty struct {
 	pattern *javaregex.Pattern
 	schema  *Schema
+	length  int // of the text of the pattern
 }
 
 // dependency is what a property requires: other properties, or a schema.
@@ -101,14 +104,22 @@ func (s *Schema) Text(name string) (string, bool) {
 }
 
 // Property returns the schema of a property, and nil if there is none.
-func (s *Schema) Property(name string) *Schema {
-	for i := range s.Properties {
-		if s.Properties[i].Name == name {
-			return s.Properties[i].Schema
-		}
+func (s *Schema) Property(name string) *Schema { return s.byName[name] }
+
+// String returns the canonical text that the schema was parsed from.
+func (s *Schema) String() string { return Canonical(s.source) }
+
+// cost is that of reading a schema without its parts.
+func (s *Schema) cost() int {
+	n := budget.Step / 4 * (len(s.Properties) + len(s.Tuple) + len(s.Parts) + len(membersOf(s.source)))
+	for _, v := range s.Values {
+		n += 4 * v.Size()
 	}
-	return nil
+	return n
 }
+
+// Enter spends the cost of reading the schema without its parts, and enters a level; see [budget.Budget.Enter].
+func (s *Schema) Enter(b *budget.Budget) bool { return b.Spend(s.cost()) && b.Enter() }
 
 // same reports whether two schemas have the same text.
 func (s *Schema) same(o *Schema) bool { return s.Kind == o.Kind && s.source.Equal(o.source) }

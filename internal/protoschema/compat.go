@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javamap"
 )
 
@@ -49,23 +50,29 @@ type side struct {
 func (s side) into(name string) side { return side{s.Linked, join(s.within, name)} }
 
 type comparison struct {
-	found []Difference
-	open  map[*Type]bool // messages of the old schema that are being compared
+	found  []Difference
+	open   map[*Type]bool // messages of the old schema that are being compared
+	budget budget.Budget
 }
 
 // Check returns the changes because of which the new schema cannot read what was written under the
-// old one, by the rules of Confluent Schema Registry.
-func Check(old, now *Linked) []Difference {
+// old one, by the rules of Confluent Schema Registry. The error says that they are too complex to compare.
+func Check(old, now *Linked) ([]Difference, error) {
 	c := comparison{open: map[*Type]bool{}}
 	if old.Package != now.Package {
 		c.add("", "PACKAGE_CHANGED")
 	}
 	c.types("", side{old, old.Package}, side{now, now.Package}, old.Types, now.Types)
-	return c.found
+	if err := c.budget.Err(); err != nil {
+		return nil, err
+	}
+	return c.found[:min(len(c.found), budget.Reasons)], nil
 }
 
 func (c *comparison) add(path, change string) {
-	c.found = append(c.found, Difference{change, "#/" + path})
+	if c.budget.Spend(budget.Step + len(path)) {
+		c.found = append(c.found, Difference{change, "#/" + path})
+	}
 }
 
 func under(path, name string) string {
@@ -110,7 +117,20 @@ func members(t *Type) map[int]member {
 	return all
 }
 
+// cost is that of comparing the members of a message, whose paths and full names start with this many bytes.
+func (t *Type) cost(prefix int) int {
+	n := len(t.Fields) + len(t.Types) + len(t.Oneofs)
+	for _, o := range t.Oneofs {
+		n += len(o.Fields)
+	}
+	return n * (budget.Step/4 + prefix)
+}
+
 func (c *comparison) message(path string, old, now side, before, after *Type) {
+	if !c.budget.Spend(before.cost(len(path)+len(old.within))+after.cost(len(now.within))) || !c.budget.Enter() {
+		return
+	}
+	defer c.budget.Leave()
 	if !c.open[before] {
 		c.open[before] = true
 		c.fields(path, old, now, before, after)
@@ -131,7 +151,7 @@ func (c *comparison) fields(path string, old, now side, before, after *Type) {
 		at := under(path, strconv.Itoa(tag))
 		switch {
 		case b.Field == nil && a.oneof != "":
-			if !gone(before, after, a.oneof, is) {
+			if c.budget.Spend(budget.Compare*(len(was)+len(after.Oneofs))) && !gone(before, after, a.oneof, is) {
 				c.add(under(under(path, a.oneof), strconv.Itoa(tag)), "ONEOF_FIELD_REMOVED")
 			}
 		case b.Field == nil && a.Label == "required":

@@ -44,6 +44,10 @@ func (c *comparison) field(path string, old, now side, before, after *Field) {
 }
 
 func (c *comparison) fieldTypes(path string, a, b fieldType, before, after string) {
+	if !c.budget.Enter() {
+		return
+	}
+	defer c.budget.Leave()
 	switch {
 	case (a.scalar == "") != (b.scalar == "") || (a.key == "") != (b.key == ""):
 		c.add(path, "FIELD_KIND_CHANGED")

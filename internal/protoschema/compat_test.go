@@ -59,7 +59,11 @@ func TestSchemasAreComparedLikeConfluent(t *testing.T) {
 			t.Errorf("normal form of %s\n%s", r.New, d)
 		}
 		got := []string{}
-		for _, d := range Check(old, now) {
+		differences, err := Check(old, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range differences {
 			got = append(got, d.Describe("%s", "%s"))
 		}
 		if d := cmp.Diff(r.Messages, got); d != "" {

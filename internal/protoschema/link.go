@@ -5,6 +5,8 @@ package protoschema
 import (
 	"fmt"
 	"strings"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // Named is a type with its full name.
@@ -126,18 +128,49 @@ type Linked struct {
 // directly or indirectly, by their names.
 func Link(f *File, references map[string]string) (*Linked, error) {
 	l := &Linked{f, newScope(knownScope())}
+	var spent budget.Budget
 	for name, text := range references {
 		ref, err := Parse(text)
+		if err == nil {
+			err = ref.spend(&spent)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("reference %s: %w", name, err)
 		}
 		l.scope.add(ref, false)
+	}
+	if err := f.spend(&spent); err != nil {
+		return nil, err
 	}
 	l.scope.add(f, true)
 	if _, err := l.Normalize(); err != nil {
 		return nil, err
 	}
 	return l, nil
+}
+
+// spend spends for the full names of the types in a file, and for resolving the names that they use.
+func (f *File) spend(b *budget.Budget) error {
+	all := &Type{Types: f.Types, Extends: f.Extends}
+	all.spend(b, len(f.Package), strings.Count(f.Package, ".")+1)
+	return b.Err()
+}
+
+// spend is the same for a type within a name of this length and number of parts. Each part is a scope to look into.
+func (t *Type) spend(b *budget.Budget, length, parts int) {
+	length += len(t.Name) + 1
+	names := 1 + len(t.Fields) + len(t.Constants) + len(t.Options)
+	for _, o := range t.Oneofs {
+		names += len(o.Fields)
+	}
+	for _, e := range t.Extends {
+		names += 1 + len(e.Fields)
+	}
+	if b.Spend(names * length * parts / 2) {
+		for _, inner := range t.Types {
+			inner.spend(b, length, parts+1)
+		}
+	}
 }
 
 // With returns another form of the file, whose types are the same.

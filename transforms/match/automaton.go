@@ -3,9 +3,12 @@
 package match
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // conditions is a set of conditions by their number.
@@ -20,6 +23,9 @@ type edge struct {
 	to      int
 	without conditions
 }
+
+// edgeSize is the cost of copying an edge, and edgesPerUnit how many are searched for a cost of 1.
+const edgeSize, edgesPerUnit = 16, 4
 
 // ending says how a match may end in a state.
 type ending int
@@ -45,6 +51,8 @@ type automaton struct {
 	first  []int
 	// many are the conditions that a match may have several events for.
 	many conditions
+	// budget is that of compile.
+	budget budget.Budget
 }
 
 // part is what Glushkov's construction keeps of a subtree.
@@ -58,7 +66,7 @@ type part struct {
 func compile(root node) (*automaton, error) {
 	m := &automaton{}
 	p, err := m.build(root)
-	if err != nil {
+	if err = cmp.Or(m.budget.Err(), err); err != nil {
 		return nil, err
 	}
 	if p.empty {
@@ -90,6 +98,9 @@ func compile(root node) (*automaton, error) {
 }
 
 func (m *automaton) build(n node) (part, error) {
+	if !m.budget.Spend(budget.Step) {
+		return part{}, m.budget.Err()
+	}
 	switch n.kind {
 	case element:
 		if len(m.states) == maxElements {
@@ -123,6 +134,9 @@ func (m *automaton) sequence(children []node) (part, error) {
 
 // join connects a with b, which follows it.
 func (m *automaton) join(a, b part) part {
+	if !m.budget.Spend(edgeSize * (len(a.first) + len(a.last) + len(b.first) + len(b.last))) {
+		return part{}
+	}
 	m.connect(a.last, b.first)
 	out := part{first: slices.Clone(a.first), last: slices.Clone(b.last), empty: a.empty && b.empty}
 	if a.empty {
@@ -140,6 +154,9 @@ func (m *automaton) join(a, b part) part {
 func (m *automaton) connect(last, first []edge) {
 	for _, l := range last {
 		for _, f := range first {
+			if !m.budget.Spend(1 + len(m.states[l.to].next)/edgesPerUnit) {
+				return
+			}
 			e := edge{f.to, l.without | f.without}
 			if !slices.Contains(m.states[l.to].next, e) {
 				m.states[l.to].next = append(m.states[l.to].next, e)
@@ -196,6 +213,9 @@ func (m *automaton) repeated(n node) (part, error) {
 		whole = m.join(whole, p)
 	}
 	for _, shorter := range optional {
+		if !m.budget.Spend(edgeSize * len(shorter.last)) {
+			break
+		}
 		whole.last = append(whole.last, shorter.last...)
 		whole.empty = whole.empty || shorter.empty
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func build(t testing.TB, props map[string]string) connect.Transform {
@@ -238,4 +239,31 @@ func TestHeldRecordsAreMatchedEarly(t *testing.T) {
 	if now := step.State.StreamTime(); now != 8000 {
 		t.Errorf("stream time is %d, want that of the last record and the grace", now)
 	}
+}
+
+func TestPatternsAreBounded(t *testing.T) {
+	defer testkit.Bounded(t, testkit.Large)()
+	for name, pattern := range map[string]string{
+		"deep":     strings.Repeat("(", 3_000_000) + "a",
+		"wide":     strings.Repeat("a ", 3_000_000),
+		"repeated": "(((a?){0,20}){0,5}){0,4} a",
+		"negated":  "(a?){400} " + strings.Repeat("!b ", 100_000) + "a",
+	} {
+		c, errs := config.Parse(map[string]string{"define": letters("ab"), "pattern": pattern, "within.ms": "1"})
+		if errs = append(errs, validate(c)...); len(errs) != 1 || !strings.Contains(errs[0].Error(), "too complex") {
+			t.Errorf("%s: %.200v", name, errs)
+		}
+	}
+}
+
+func FuzzPattern(f *testing.F) {
+	f.Add("a (b|a){2,3} !b a? b+")
+	f.Fuzz(func(t *testing.T, pattern string) {
+		defer testkit.Bounded(t, testkit.Large)()
+		if n, err := parsePattern(pattern, []string{"a", "b"}); err == nil {
+			if m, err := compile(n); err == nil && len(m.first) == 0 {
+				t.Error("nothing starts a match")
+			}
+		}
+	})
 }

@@ -8,10 +8,15 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // maxElements bounds the automaton: a{1000} counts as a thousand.
 const maxElements = 500
+
+// itemCost is the memory that an element or a group of the parsed pattern takes.
+const itemCost = 512
 
 // nodeKind is the kind of a node of the parsed pattern.
 type nodeKind int
@@ -36,9 +41,10 @@ type node struct {
 
 // parser reads a pattern such as a b? c{2,} (d|e) !f.
 type parser struct {
-	text  string
-	at    int
-	names []string
+	text   string
+	at     int
+	names  []string
+	budget budget.Budget
 }
 
 // parsePattern reads a pattern over conditions with these names.
@@ -100,6 +106,10 @@ func (p *parser) sequence() (node, error) {
 }
 
 func (p *parser) item() (node, error) {
+	if !p.budget.Spend(itemCost) || !p.budget.Enter() {
+		return node{}, fmt.Errorf("column %d: %w", p.at+1, p.budget.Err())
+	}
+	defer p.budget.Leave()
 	if p.next() == '!' {
 		p.at++
 		name, err := p.name()

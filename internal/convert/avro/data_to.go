@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // ToConnect makes the Connect schema of the values of an Avro schema; version is that
@@ -34,9 +35,15 @@ type toConnect struct {
 	DataOptions
 	open   map[*schema.Schema]bool
 	unions int
+	budget budget.Budget
 }
 
 func (t *toConnect) schema(a *schema.Schema, u use) (*connect.Schema, error) {
+	if !t.budget.Enter() {
+		return nil, connect.DataErrorf("Avro schema: %w", t.budget.Err())
+	}
+	defer t.budget.Leave()
+	t.budget.Spend(budget.Compare * len(a.Props))
 	if a.Type == schema.Union {
 		return t.union(a, u)
 	}
@@ -247,7 +254,7 @@ func (t *toConnect) union(a *schema.Schema, u use) (*connect.Schema, error) {
 	if u.optional {
 		b.Optional()
 	}
-	s, err := b.Build()
+	s, err := t.budget.Schema(b)
 	if err != nil {
 		return nil, connect.DataErrorf("Multiple union schemas map to the Connect union field name: %w", err)
 	}
@@ -299,12 +306,15 @@ func (t *toConnect) finish(b *connect.Builder, a *schema.Schema, u use) (*connec
 	if u.optional {
 		b.Optional()
 	}
-	s, err := b.Build()
+	s, err := t.budget.Schema(b)
 	if err != nil {
 		return nil, connect.DataErrorf("Avro schema %s: %w", a.FullName(), err)
 	}
 	if deflt == nil {
 		return s, nil
+	}
+	if !a.SpendDefault(deflt, &t.budget) {
+		return nil, connect.DataErrorf("Avro schema %s: default: %w", a.FullName(), t.budget.Err())
 	}
 	// A default that does not fit is ignored, as the Confluent converter does: the value of the
 	// record is there all the same.

@@ -69,6 +69,17 @@ func (s *fieldsStep) values(c *cursor) ([]connect.Value, error) {
 	return slots, nil
 }
 
+// emptyStep counts a record without bytes inside another one. A schema can nest any number of them.
+type emptyStep struct{ record decoder }
+
+func (s emptyStep) decode(c *cursor, out *connect.Value) error {
+	if c.empty == 0 {
+		return c.fail("more records without bytes than %s allows", keyMaxEmpty)
+	}
+	c.empty--
+	return s.record.decode(c, out)
+}
+
 // structStep makes structs of records.
 type structStep struct {
 	fieldsStep

@@ -7,14 +7,17 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // encodePlanner compiles the encoding of a Connect schema as an Avro schema, which may be derived
 // from it or registered earlier. Fields are matched by name; fields missing in the Avro schema are
 // dropped, additional ones get their default.
 type encodePlanner struct {
-	options DataOptions
-	records map[encodeKey]encoder
+	options  DataOptions
+	records  map[encodeKey]encoder
+	scrubbed map[*connect.Schema]map[string]*connect.Field
+	budget   budget.Budget
 }
 
 type encodeKey struct {
@@ -31,8 +34,11 @@ func compileEncoder(o DataOptions, from *connect.Schema, to *schema.Schema) (enc
 		}
 		return anythingEncoder{}, nil
 	}
-	p := encodePlanner{options: o, records: map[encodeKey]encoder{}}
+	p := encodePlanner{options: o, records: map[encodeKey]encoder{}, scrubbed: map[*connect.Schema]map[string]*connect.Field{}}
 	step, err := p.step(from, to, "")
+	if exceeded := p.budget.Err(); exceeded != nil {
+		return nil, cannot("", "%v", exceeded)
+	}
 	if err != nil || to.Type != schema.Bytes {
 		return step, err
 	}
@@ -113,6 +119,9 @@ func (p *encodePlanner) union(from *connect.Schema, to *schema.Schema, path stri
 // fit says how well a branch holds values of a schema: 0 not at all, 1 as what it
 // promotes, 2 by its type, 3 and 4 by its name too.
 func (p *encodePlanner) fit(from *connect.Schema, b *schema.Schema) int {
+	if !p.budget.Spend(budget.Compare * (1 + len(from.Params()) + len(b.Symbols))) {
+		return 0
+	}
 	if isEnum(from) && b.Type == schema.Enum {
 		full, _ := from.Param(enumParam)
 		if general, ok := from.Param(generalEnumParam); ok {
@@ -171,6 +180,9 @@ func (p *encodePlanner) named(full string, b *schema.Schema) int {
 }
 
 func (p *encodePlanner) plain(from *connect.Schema, to *schema.Schema, path string) (encoder, error) {
+	if !p.budget.Spend(budget.Step + len(path) + to.OwnSize()) {
+		return nil, p.budget.Err()
+	}
 	switch from.Type() {
 	case connect.TypeStruct:
 		if to.Type == schema.Record {
@@ -236,6 +248,9 @@ func (p *encodePlanner) recordField(from *connect.Schema, to *schema.Field, path
 	if to.Default == nil {
 		return recordField{}, cannot(path, "%s has no such field, and the Avro schema has no default for it", from)
 	}
+	if !to.Schema.SpendDefault(to.Default, &p.budget) {
+		return recordField{}, p.budget.Err()
+	}
 	data, err := appendDefault(nil, to.Schema, to.Default)
 	if err != nil {
 		return recordField{}, cannot(path, "default %s: %v", to.Default, err)
@@ -249,13 +264,22 @@ func (p *encodePlanner) fieldOf(from *connect.Schema, to *schema.Field) *connect
 		if f := from.Field(name); f != nil {
 			return f
 		}
-		for i := range from.Fields() {
-			if f := &from.Fields()[i]; p.options.scrub(f.Name) == name {
-				return f
-			}
+		if f := p.scrubbedFields(from)[name]; f != nil {
+			return f
 		}
 	}
 	return nil
+}
+
+// scrubbedFields returns the first field of a struct for each name that Avro has for one.
+func (p *encodePlanner) scrubbedFields(s *connect.Schema) map[string]*connect.Field {
+	if p.scrubbed[s] == nil {
+		p.scrubbed[s] = map[string]*connect.Field{}
+		for i := len(s.Fields()) - 1; i >= 0; i-- {
+			p.scrubbed[s][p.options.scrub(s.Fields()[i].Name)] = &s.Fields()[i]
+		}
+	}
+	return p.scrubbed[s]
 }
 
 // plainStep is the step of a scalar; nil if the Avro type does not hold its values.

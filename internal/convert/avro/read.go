@@ -6,11 +6,13 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert/registered"
 )
 
@@ -59,6 +61,9 @@ func (c *Converter) read(a *connect.Arena, key readKey, body []byte) (*connect.S
 	err := r.plan.root.decode(&c.cursor, &c.out)
 	v := c.out
 	c.out = connect.Null()
+	if err == nil {
+		err = budget.Value(r.plan.schema, v, len(body)+c.limits.Empty-c.cursor.empty)
+	}
 	if err == nil && c.failOnTrailing && c.cursor.left() > 0 {
 		err = c.cursor.fail("Trailing data found after deserializing Avro message")
 	}
@@ -142,28 +147,15 @@ func (c *Converter) toConnect(a *schema.Schema, number int) (*connect.Schema, er
 	return to, err
 }
 
-// containsItself reports whether a record contains itself; open are the records around.
+// containsItself reports whether a record contains itself; open is true for the schemas around,
+// and false for those that are done.
 func containsItself(s *schema.Schema, open map[*schema.Schema]bool) bool {
-	if s == nil {
-		return false
-	}
-	if open[s] {
-		return true
+	if around, seen := open[s]; seen || s == nil {
+		return around
 	}
 	open[s] = true
-	defer delete(open, s)
-	if containsItself(s.Elem, open) {
-		return true
-	}
-	for _, b := range s.Union {
-		if containsItself(b, open) {
-			return true
-		}
-	}
-	for i := range s.Fields {
-		if containsItself(s.Fields[i].Schema, open) {
-			return true
-		}
-	}
-	return false
+	defer func() { open[s] = false }()
+	inner := func(part *schema.Schema) bool { return containsItself(part, open) }
+	return inner(s.Elem) || slices.ContainsFunc(s.Union, inner) ||
+		slices.ContainsFunc(s.Fields, func(f schema.Field) bool { return inner(f.Schema) })
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert/registered"
 )
 
@@ -43,7 +44,7 @@ func parseRegistered(ctx context.Context, r Registry, text string, refs []schema
 	if err := f.references(ctx, refs, 0); err != nil {
 		return nil, err
 	}
-	return schema.Options{LaxDefaults: true}.Parse(text, f.known...)
+	return schema.Options{LaxDefaults: true, Budget: &f.budget}.Parse(text, f.known...)
 }
 
 // fetching collects the schemas that a text refers to, each once, those that are
@@ -52,6 +53,7 @@ type fetching struct {
 	registry Registry
 	done     map[schema.Reference]bool
 	known    []*schema.Schema
+	budget   budget.Budget
 }
 
 func (f *fetching) references(ctx context.Context, refs []schema.Reference, depth int) error {
@@ -70,7 +72,7 @@ func (f *fetching) references(ctx context.Context, refs []schema.Reference, dept
 		if err := f.references(ctx, below, depth+1); err != nil {
 			return err
 		}
-		s, err := schema.Options{LaxDefaults: true}.Parse(text, f.known...)
+		s, err := schema.Options{LaxDefaults: true, Budget: &f.budget}.Parse(text, f.known...)
 		if err != nil {
 			return fmt.Errorf("reference %s (subject %s, version %d): %w", ref.Name, ref.Subject, ref.Version, err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // ResolutionError says why a reader's schema cannot read what a writer wrote.
@@ -44,7 +45,11 @@ type planner struct {
 	order    []planKey // of records, as they were begun
 	skips    map[*schema.Schema]skipper
 	leasts   map[*schema.Schema]int
+	empties  map[*schema.Schema]bool
 	pendings []pendingDefault
+	budget   *budget.Budget
+	// trying are the records of writer and reader for which fits is being decided.
+	trying map[planKey]bool
 	// whole says that the bytes at the top of the message have no length.
 	whole bool
 }
@@ -64,22 +69,28 @@ type pendingDefault struct {
 	path   string
 }
 
-func newPlanner(o DataOptions) *planner {
-	return &planner{options: o, records: map[planKey]decoder{}, skips: map[*schema.Schema]skipper{}, leasts: map[*schema.Schema]int{}}
+func newPlanner(o DataOptions, b *budget.Budget) *planner {
+	return &planner{
+		options: o, budget: b, records: map[planKey]decoder{}, trying: map[planKey]bool{},
+		skips: map[*schema.Schema]skipper{}, leasts: map[*schema.Schema]int{}, empties: map[*schema.Schema]bool{},
+	}
 }
 
 // compileDecoder makes the plan that reads data of w as r sees it, as values of to;
 // without to, as values without a schema. The error is a *ResolutionError.
 func compileDecoder(o DataOptions, w, r *schema.Schema, to *connect.Schema) (*decodePlan, error) {
-	p := newPlanner(o)
+	p := newPlanner(o, &budget.Budget{})
 	p.whole = w.Type == schema.Bytes
 	root, err := p.resolve(w, r, to, "")
+	if exceeded := p.budget.Err(); exceeded != nil {
+		return nil, cannot("", "%v", exceeded)
+	}
 	if err != nil {
 		return nil, err
 	}
 	for i := range p.pendings {
 		d := &p.pendings[i]
-		v, err := o.defaultOf(d.reader, d.to, d.json)
+		v, err := o.defaultOf(d.reader, d.to, d.json, p.budget)
 		if err != nil {
 			return nil, cannot(d.path, "default %s: %v", d.json, err)
 		}
@@ -89,12 +100,15 @@ func compileDecoder(o DataOptions, w, r *schema.Schema, to *connect.Schema) (*de
 }
 
 // defaultOf is the value of a default: it is written as data and read again.
-func (o DataOptions) defaultOf(r *schema.Schema, to *connect.Schema, d *schema.JSON) (connect.Value, error) {
+func (o DataOptions) defaultOf(r *schema.Schema, to *connect.Schema, d *schema.JSON, b *budget.Budget) (connect.Value, error) {
+	if !r.SpendDefault(d, b) {
+		return connect.Null(), b.Err()
+	}
 	data, err := appendDefault(nil, r, d)
 	if err != nil {
 		return connect.Null(), err
 	}
-	p := newPlanner(o)
+	p := newPlanner(o, b)
 	step, err := p.resolve(r, r, to, "")
 	if err != nil {
 		return connect.Null(), err
@@ -108,6 +122,10 @@ func (o DataOptions) defaultOf(r *schema.Schema, to *connect.Schema, d *schema.J
 }
 
 func (p *planner) resolve(w, r *schema.Schema, to *connect.Schema, path string) (decoder, error) {
+	if !p.budget.Spend(len(path)+w.OwnSize()+r.OwnSize()) || !p.budget.Enter() {
+		return nil, p.budget.Err()
+	}
+	defer p.budget.Leave()
 	switch {
 	case w.Type == schema.Union:
 		return p.writerUnion(w, r, to, path)
@@ -130,6 +148,9 @@ func (p *planner) writerUnion(w, r *schema.Schema, to *connect.Schema, path stri
 	for i, b := range w.Union {
 		step, err := p.resolve(b, r, to, path)
 		if err != nil {
+			if !p.budget.Spend(len(err.Error())) {
+				return nil, err
+			}
 			steps[i] = refusal{"the writer's union holds " + b.FullName() + ": " + err.Error()}
 			if first == nil {
 				first = err
@@ -192,10 +213,8 @@ func (p *planner) branch(w, r *schema.Schema) int {
 		return similar
 	}
 	for j, b := range r.Union {
-		if w.Type == schema.Record && b.Type == schema.Record {
-			if _, err := newPlanner(p.options).resolve(w, b, nil, ""); err == nil {
-				return j
-			}
+		if w.Type == schema.Record && b.Type == schema.Record && p.fits(w, b) {
+			return j
 		}
 	}
 	for j, b := range r.Union {
@@ -204,6 +223,23 @@ func (p *planner) branch(w, r *schema.Schema) int {
 		}
 	}
 	return -1
+}
+
+// fits reports whether a record can be read as one of another name. Records that contain themselves fit where they do so.
+func (p *planner) fits(w, r *schema.Schema) bool {
+	key := planKey{writer: w, reader: r}
+	if p.trying[key] {
+		return true
+	}
+	p.trying[key] = true
+	defer delete(p.trying, key)
+	trial := newPlanner(p.options, p.budget)
+	trial.trying = p.trying
+	_, err := trial.resolve(w, r, nil, "")
+	if err != nil {
+		p.budget.Spend(len(err.Error()))
+	}
+	return err == nil
 }
 
 // sameName reports whether the full name of w is that of r or one of its aliases.
@@ -283,7 +319,9 @@ func (p *planner) fields(s *fieldsStep, w, r *schema.Schema, to func(int) *conne
 	for i := range w.Fields {
 		f := &w.Fields[i]
 		if readerField[i] < 0 {
-			s.fields = append(s.fields, fieldStep{skip: p.skipper(f.Schema), name: f.Name})
+			if !p.empty(f.Schema) {
+				s.fields = append(s.fields, fieldStep{skip: p.skipper(f.Schema), name: f.Name})
+			}
 			continue
 		}
 		j := readerField[i]
@@ -291,6 +329,9 @@ func (p *planner) fields(s *fieldsStep, w, r *schema.Schema, to func(int) *conne
 		step, err := p.resolve(f.Schema, r.Fields[j].Schema, to(j), path+"."+r.Fields[j].Name)
 		if err != nil {
 			return err
+		}
+		if f.Schema.Type == schema.Record && p.empty(w) {
+			step = emptyStep{step}
 		}
 		s.fields = append(s.fields, fieldStep{decode: step, slot: j, name: r.Fields[j].Name})
 	}
@@ -301,6 +342,9 @@ func (p *planner) fields(s *fieldsStep, w, r *schema.Schema, to func(int) *conne
 		}
 		if f.Default == nil {
 			return cannot(path+"."+f.Name, "the writer's %s has no such field, and the reader has no default for it", typeName(w))
+		}
+		if !p.budget.Spend(len(path)) {
+			return p.budget.Err()
 		}
 		s.defaults = append(s.defaults, defaultStep{slot: j})
 		p.pendings = append(p.pendings, pendingDefault{s, len(s.defaults) - 1, f.Schema, to(j), f.Default, path + "." + f.Name})
@@ -316,14 +360,11 @@ func fieldIndexes(w, r *schema.Schema) []int {
 	for i := range index {
 		index[i] = -1
 	}
-	at := func(name string) int {
-		for i := range w.Fields {
-			if w.Fields[i].Name == name {
-				return i
-			}
-		}
-		return -1
+	positions := make(map[string]int, len(w.Fields))
+	for i := range w.Fields {
+		positions[w.Fields[i].Name] = i + 1
 	}
+	at := func(name string) int { return positions[name] - 1 }
 	for j := range r.Fields {
 		if i := at(r.Fields[j].Name); i >= 0 {
 			index[i] = j

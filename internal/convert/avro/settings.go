@@ -4,6 +4,7 @@ package avro
 
 import (
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert/registered"
 )
 
@@ -93,10 +94,10 @@ func readKeys() []connect.ConfigKey {
 			Validate(checkReaderSchema).In(groupData),
 		connect.BoolKey(keyTrailing, false, "Whether to fail when a message has bytes after its Avro data").In(groupData),
 		connect.IntKey(keyMaxDepth, 64, "How deep records, arrays, maps and unions of a message may be nested").
-			Validate(connect.AtLeast(1)).Low().In(groupData),
+			Validate(connect.Between(1, budget.Depth)).Low().In(groupData),
 		connect.IntKey(keyMaxBytes, 268435456, "How much memory, in bytes, the values of one message may take when they are decoded").
 			Validate(connect.AtLeast(1024)).Low().In(groupData),
-		connect.IntKey(keyMaxEmpty, 65536, "How many array elements that take no bytes one message may hold").
+		connect.IntKey(keyMaxEmpty, 65536, "How many array elements and nested records that take no bytes one message may hold").
 			Validate(connect.AtLeast(0)).Low().In(groupData),
 	}
 }

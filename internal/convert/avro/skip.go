@@ -2,7 +2,11 @@
 
 package avro
 
-import schema "github.com/connectd/connectd/internal/avroschema"
+import (
+	"slices"
+
+	schema "github.com/connectd/connectd/internal/avroschema"
+)
 
 // skipper passes over one datum that the reader does not want. It checks what it
 // passes as a decoder does, but for the content of scalars.
@@ -109,6 +113,10 @@ func (s *skipBlocks) elements(c *cursor, n int) error {
 
 // skipper returns the step that passes over data of w.
 func (p *planner) skipper(w *schema.Schema) skipper {
+	if !p.budget.Enter() {
+		return skipFixed{0}
+	}
+	defer p.budget.Leave()
 	switch w.Type {
 	case schema.Null:
 		return skipFixed{0}
@@ -145,9 +153,23 @@ func (p *planner) skipRecord(w *schema.Schema) skipper {
 	s := &skipRecord{}
 	p.skips[w] = s
 	for i := range w.Fields {
-		s.fields = append(s.fields, p.skipper(w.Fields[i].Schema))
+		if part := w.Fields[i].Schema; !p.empty(part) {
+			s.fields = append(s.fields, p.skipper(part))
+		}
 	}
 	return s
+}
+
+// empty reports whether data of w has no bytes, so that the length of a message does not limit how often it occurs.
+func (p *planner) empty(w *schema.Schema) bool {
+	if w.Type != schema.Record {
+		return w.Type == schema.Null || w.Type == schema.Fixed && w.Size == 0
+	}
+	if _, known := p.empties[w]; !known {
+		p.empties[w] = false // if it contains itself
+		p.empties[w] = !slices.ContainsFunc(w.Fields, func(f schema.Field) bool { return !p.empty(f.Schema) })
+	}
+	return p.empties[w]
 }
 
 // least is the number of bytes of the smallest datum of w. It counts a record that

@@ -96,11 +96,12 @@ func (Options) CanRead(reader, writer registered.Schema) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	differences, err := schema.Check(w, r)
 	var found []string
-	for _, d := range schema.Check(w, r) {
+	for _, d := range differences {
 		found = append(found, d.Describe("registered", "value's"))
 	}
-	return found, nil
+	return found, err
 }
 
 // Encoder writes values as their own schema says. JSON has no other form for another schema.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert"
 	schema "github.com/connectd/connectd/internal/jsonschema"
 )
@@ -22,6 +23,7 @@ type toConnect struct {
 	open        map[*schema.Schema]bool
 	referred    map[*schema.Schema]*connect.Schema // objects that a reference has led to
 	unions, ids int
+	budget      budget.Budget
 }
 
 // usage is what the schema around another one says about it.
@@ -45,6 +47,10 @@ func (t *toConnect) schema(s *schema.Schema, at usage) (*connect.Schema, error) 
 	if t.open[s] {
 		return nil, errRecursive
 	}
+	if !s.Enter(&t.budget) {
+		return nil, connect.DataErrorf("JSON Schema: %w", t.budget.Err())
+	}
+	defer t.budget.Leave()
 	t.open[s] = true
 	defer delete(t.open, s)
 	var b *connect.Builder
@@ -76,7 +82,7 @@ func (t *toConnect) schema(s *schema.Schema, at usage) (*connect.Schema, error) 
 	case schema.Ref:
 		return t.reference(s.Target, at)
 	default:
-		err = connect.DataErrorf("a JSON Schema without a type has no Connect form: %s", schema.Canonical(s.Keywords))
+		err = connect.DataErrorf("a JSON Schema without a type has no Connect form: %s", s)
 	}
 	if err != nil {
 		return nil, err
@@ -255,7 +261,7 @@ func (t *toConnect) reference(target *schema.Schema, at usage) (*connect.Schema,
 	if at.optional {
 		b.Optional()
 	}
-	return b.Build()
+	return t.budget.Schema(b)
 }
 
 // finish adds what the keywords and the usage of a schema say.
@@ -279,13 +285,16 @@ func (t *toConnect) finish(b *connect.Builder, s *schema.Schema, at usage) (*con
 	if at.optional {
 		b.Optional()
 	}
-	built, err := b.Build()
+	built, err := t.budget.Schema(b)
 	if err != nil {
 		return nil, connect.DataErrorf("JSON Schema: %w", err)
 	}
 	def := s.Keyword("default")
 	if def == nil || def.Kind == avroschema.JSONNull {
 		return built, nil
+	}
+	if !t.budget.Spend(def.Size() * built.Size() / budget.Step) { // each element can be a struct with all its fields
+		return nil, connect.DataErrorf("JSON Schema: default: %w", t.budget.Err())
 	}
 	var arena connect.Arena
 	v, err := convert.NewScalarDecoder().Decode(&arena, def.Append(nil))
@@ -295,5 +304,8 @@ func (t *toConnect) finish(b *connect.Builder, s *schema.Schema, at usage) (*con
 	if err != nil {
 		return nil, connect.DataErrorf("default %s: %w", def, err)
 	}
-	return connect.Like(built, false).Default(connect.Clone(v)).Build()
+	if !t.budget.Spend(connect.SizeOf(v, budget.Work)) {
+		return nil, connect.DataErrorf("JSON Schema: default: %w", t.budget.Err())
+	}
+	return connect.Like(built, false).Default(v).Build()
 }

@@ -4,14 +4,17 @@ package jsonschema
 
 import (
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	schema "github.com/connectd/connectd/internal/jsonschema"
 )
 
 // all returns the schema of an allOf: a struct with the properties of all its objects, or the part
 // that says most about the type.
 func (t *toConnect) all(s *schema.Schema, at usage) (*connect.Schema, error) {
-	c := collected{required: map[string]bool{}, visited: map[*schema.Schema]bool{}}
-	c.add(s)
+	c := collected{required: map[string]bool{}, visited: map[*schema.Schema]bool{}, at: map[string]int{}, budget: &t.budget}
+	if c.add(s); t.budget.Err() != nil {
+		return nil, connect.DataErrorf("JSON Schema: %w", t.budget.Err())
+	}
 	if len(c.properties) > 0 {
 		b, err := t.structure(c.properties, c.required)
 		if err != nil {
@@ -20,7 +23,7 @@ func (t *toConnect) all(s *schema.Schema, at usage) (*connect.Schema, error) {
 		if at.optional {
 			b.Optional()
 		}
-		return b.Build()
+		return t.budget.Schema(b)
 	}
 	last := map[schema.Kind]*schema.Schema{}
 	for _, part := range s.Parts {
@@ -40,7 +43,7 @@ func (t *toConnect) all(s *schema.Schema, at usage) (*connect.Schema, error) {
 	case last[schema.Ref] != nil:
 		return t.reference(last[schema.Ref].Target, at)
 	}
-	return nil, connect.DataErrorf("Unsupported criterion allOf for %s", schema.Canonical(s.Keywords))
+	return nil, connect.DataErrorf("Unsupported criterion allOf for %s", s)
 }
 
 // collected are the properties of an allOf.
@@ -48,12 +51,15 @@ type collected struct {
 	properties []schema.Property
 	required   map[string]bool
 	visited    map[*schema.Schema]bool
+	at         map[string]int // indexes of the properties
+	budget     *budget.Budget
 }
 
 func (c *collected) add(s *schema.Schema) {
-	if c.visited[s] {
+	if c.visited[s] || !s.Enter(c.budget) {
 		return
 	}
+	defer c.budget.Leave()
 	c.visited[s] = true
 	switch {
 	case s.Kind == schema.Ref:
@@ -65,17 +71,11 @@ func (c *collected) add(s *schema.Schema) {
 	case s.Kind == schema.Object:
 		for _, p := range s.Properties {
 			c.required[p.Name] = s.Required[p.Name]
-			at := -1
-			for i := range c.properties {
-				if c.properties[i].Name == p.Name {
-					at = i
-				}
-			}
-			if at < 0 {
-				c.properties = append(c.properties, p)
-			} else {
+			if at, known := c.at[p.Name]; known {
 				c.properties[at] = p
+				continue
 			}
+			c.at[p.Name], c.properties = len(c.properties), append(c.properties, p)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert/registered"
 	"github.com/connectd/connectd/internal/protoschema"
 )
@@ -15,7 +16,7 @@ import (
 type readPlan struct {
 	schema *connect.Schema // nil for values without one, which are maps
 	slots  []readSlot
-	dense  []int16 // index of the slot plus one, by tag
+	dense  []int32 // index of the slot plus one, by tag
 	sparse map[int]int
 	lists  int       // number of repeated fields
 	raw    *readSlot // the message is a wrapper, and the value that of this field
@@ -38,24 +39,35 @@ type readSlot struct {
 	symbols map[int64]connect.Value
 }
 
+// maxPlans limits the plans that are kept for a schema, since messages can have any indexes.
+const maxPlans = 256
+
 // Decoder compiles how messages are read: for each type of message when it first occurs.
 func (o Options) Decoder(from registered.Schema, version int) (registered.Decoder, error) {
 	file, err := link(from)
 	if err != nil {
 		return nil, err
 	}
-	plans := map[string]*readPlan{}
+	type planned struct {
+		*readPlan
+		err error
+	}
+	plans := map[string]planned{}
 	return func(a *connect.Arena, data []byte) (*connect.Schema, connect.Value, error) {
 		indexes, message, err := splitIndexes(data)
 		if err != nil {
 			return nil, connect.Null(), err
 		}
-		p := plans[string(indexes)]
-		if p == nil {
-			if p, err = o.plan(file, indexes, version); err != nil {
-				return nil, connect.Null(), err
+		p, known := plans[string(indexes)]
+		if !known {
+			if len(plans) == maxPlans {
+				clear(plans)
 			}
+			p.readPlan, p.err = o.plan(file, indexes, version)
 			plans[string(indexes)] = p
+		}
+		if p.err != nil {
+			return nil, connect.Null(), p.err
 		}
 		v, err := p.message(a, message, 0)
 		return p.schema, v, err
@@ -79,7 +91,7 @@ func (o Options) plan(file *protoschema.Linked, indexes []byte, version int) (*r
 	}
 	t := toConnect{Options: o, file: file, open: map[string]bool{}}
 	b, err := t.message(m)
-	c := planner{o, file, map[string]*readPlan{}}
+	c := planner{Options: o, file: file, made: map[string]*readPlan{}, budget: &budget.Budget{}}
 	if errors.Is(err, errRecursive) {
 		return c.message(m, nil)
 	}
@@ -103,15 +115,16 @@ func (o Options) wrapper(of string, version int) (*readPlan, error) {
 	}
 	s, err := b.Build()
 	f := &field{Field: &protoschema.Field{Name: valueField, Type: of, Tag: 1}}
-	c := planner{o, nil, nil}
+	c := planner{Options: o, budget: &budget.Budget{}}
 	slot, slotErr := c.slot(f, s)
 	return &readPlan{schema: s, raw: &slot}, errors.Join(err, slotErr)
 }
 
 type planner struct {
 	Options
-	file *protoschema.Linked
-	made map[string]*readPlan // of messages without a schema, which can contain themselves
+	file   *protoschema.Linked
+	made   map[string]*readPlan // of messages without a schema, which can contain themselves
+	budget *budget.Budget
 }
 
 // maxDense limits the tags that are looked up by index.
@@ -172,13 +185,17 @@ func (c *planner) add(p *readPlan, list []*field, around *connect.Schema, union 
 		for len(p.dense) <= f.Tag {
 			p.dense = append(p.dense, 0)
 		}
-		p.dense[f.Tag] = int16(len(p.slots))
+		p.dense[f.Tag] = int32(len(p.slots))
 	}
 	return nil
 }
 
 // slot compiles a field. Its schema is nil if the message has none.
 func (c *planner) slot(f *field, s *connect.Schema) (slot readSlot, err error) {
+	if !c.budget.Spend(f.cost()) || !c.budget.Enter() {
+		return slot, connect.DataErrorf("Protobuf schema: %w", c.budget.Err())
+	}
+	defer c.budget.Leave()
 	slot = readSlot{name: f.Name, list: -1, zero: c.zero(f), kind: kinds[f.Type]}
 	elem := s
 	if s != nil && f.key == nil && f.repeated() {

@@ -120,11 +120,12 @@ func (Options) CanRead(reader, writer registered.Schema) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	differences, err := protoschema.Check(w, r)
 	var found []string
-	for _, d := range protoschema.Check(w, r) {
+	for _, d := range differences {
 		found = append(found, d.Describe("registered", "value's"))
 	}
-	return found, nil
+	return found, err
 }
 
 // Encoder writes messages of the value's own schema. The registered one only determines the

@@ -191,8 +191,8 @@ func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wi
 		entries := values[s.index].Map()
 		e, err := s.entry(a, wire, inner, depth)
 		at := used[s.list]
-		for i := range entries[:at] { // a repeated key replaces the value
-			if at <= fewLists && connect.Equal(entries[i].Key, e.Key) {
+		for i := 0; i < at && at <= fewLists; i++ { // a repeated key replaces the value
+			if connect.Equal(entries[i].Key, e.Key) {
 				entries[i].Value = e.Value
 				values[s.index] = connect.Map(entries[: len(entries)-1 : len(entries)-1])
 				return err

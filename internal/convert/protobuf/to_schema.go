@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/protoschema"
 )
 
@@ -17,8 +18,9 @@ var errRecursive = errors.New("the message contains itself")
 
 type toConnect struct {
 	Options
-	file *protoschema.Linked
-	open map[string]bool // messages by their full names
+	file   *protoschema.Linked
+	open   map[string]bool // messages by their full names
+	budget budget.Budget
 }
 
 // field is a field of a message with its type resolved.
@@ -55,6 +57,9 @@ func fields(file *protoschema.Linked, m *protoschema.Named) (oneofs [][]*field, 
 func resolved(file *protoschema.Linked, m *protoschema.Named, f *protoschema.Field) (*field, error) {
 	out := &field{Field: f, owner: m.Name, syntax: m.Syntax}
 	if key, value, ok := protoschema.MapTypes(f.Type); ok {
+		if strings.HasPrefix(value, "map<") {
+			return nil, connect.DataErrorf("the values of the map %s are maps, which Protobuf does not allow", f.Name)
+		}
 		k, err := resolved(file, m, &protoschema.Field{Name: keyField, Type: key, Tag: 1})
 		if err != nil {
 			return nil, err
@@ -84,6 +89,15 @@ func (f *field) asMap(file *protoschema.Linked) error {
 		f.val, err = resolved(file, n, n.Fields[1])
 	}
 	return err
+}
+
+// cost is that of resolving and compiling the field, without the fields of its message.
+func (f *field) cost() int {
+	n := len(f.owner) + len(f.Type) + budget.Step*len(f.Options)
+	if f.named != nil {
+		n += budget.Step / 4 * len(f.named.Constants)
+	}
+	return n
 }
 
 func (f *field) repeated() bool { return f.Label == "repeated" || f.key != nil }
@@ -161,12 +175,16 @@ func (t *toConnect) add(b *connect.Builder, list []*field) error {
 }
 
 func (t *toConnect) field(f *field) (*connect.Schema, error) {
+	if !t.budget.Spend(f.cost()) || !t.budget.Enter() {
+		return nil, connect.DataErrorf("Protobuf schema: %w", t.budget.Err())
+	}
+	defer t.budget.Leave()
 	b, err := t.base(f)
 	if err != nil {
 		return nil, err
 	}
 	if f.Label == "repeated" && f.key == nil {
-		elem, err := b.Optional().Build()
+		elem, err := t.budget.Schema(b.Optional())
 		if err != nil {
 			return nil, err
 		}
@@ -185,7 +203,7 @@ func (t *toConnect) field(f *field) (*connect.Schema, error) {
 	case !t.WrapperForNullables:
 		b.Optional()
 	}
-	return b.Param(tagParam, strconv.Itoa(f.Tag)).Build()
+	return t.budget.Schema(b.Param(tagParam, strconv.Itoa(f.Tag)))
 }
 
 // connectTypes are the Connect types of Protobuf's scalars.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert"
 )
 
@@ -37,6 +38,9 @@ func (c *Converter) ToConnect(a *connect.Arena, topic string, data []byte) (*con
 		return nil, connect.Null(), c.readError(topic, r.err)
 	}
 	s, v, err := r.decode(a, data[headerSize:])
+	if err == nil {
+		err = budget.Value(s, v, len(data))
+	}
 	if err != nil {
 		return nil, connect.Null(), c.readError(topic, fmt.Errorf("deserialize %s message for id %d: %w", c.format.Name(), id, err))
 	}

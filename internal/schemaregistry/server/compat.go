@@ -58,6 +58,11 @@ func (s *state) checkOne(level string, p parsed, v *version) ([]string, error) {
 	return shown(append(messages, backward...), v), nil
 }
 
+// undecided returns the message for schemas that cannot be compared, which count as incompatible.
+func undecided(err error) []string {
+	return []string{"Unexpected exception during compatibility check: " + err.Error()}
+}
+
 // shown appends the version that the messages refer to, if there are any messages.
 func shown(messages []string, v *version) []string {
 	if len(messages) == 0 {

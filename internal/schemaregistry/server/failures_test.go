@@ -123,7 +123,7 @@ func TestComparisonLimit(t *testing.T) {
 	}
 	register(t, s, "a", union("A"))
 	got := ask(s, []string{"POST /compatibility/subjects/a/versions?verbose=true", `{"schema":"` + strings.ReplaceAll(union("B"), `"`, `\"`) + `"}`})
-	if got[0] != "200" || !strings.Contains(got[1], "more than 262144 pairs of types to compare") {
+	if got[0] != "200" || !strings.Contains(got[1], "too complex") {
 		t.Errorf("got %.300s", got)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/avroschema"
 	"github.com/connectd/connectd/internal/textfile"
 )
@@ -63,7 +64,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, media string) (any, error) {
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, media string) (answer any, err error) {
 	if media == "" {
 		return nil, plain(http.StatusNotAcceptable)
 	}
@@ -75,7 +76,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, media string) (an
 	if err != nil {
 		return nil, fail(http.StatusBadRequest, "Invalid query string: %v", err)
 	}
-	return handle(s, &call{Request: r, w: w, args: args, query: query})
+	err = connect.Guard(func() (err error) {
+		answer, err = handle(s, &call{Request: r, w: w, args: args, query: query})
+		return err
+	})
+	return answer, err
 }
 
 func (s *Server) errorResponse(r *http.Request, err error) (int, []byte) {

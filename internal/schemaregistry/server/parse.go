@@ -59,6 +59,7 @@ type resolver struct {
 	state   *state
 	visited map[string]bool
 	found   []reference
+	size    int // of the texts in found
 }
 
 func (r *resolver) resolve(from string, refs []avroschema.Reference) error {
@@ -79,6 +80,9 @@ func (r *resolver) resolve(from string, refs []avroschema.Reference) error {
 		}
 		if err := r.resolve(v.Subject, cloneReferences(v.References)); err != nil {
 			return err
+		}
+		if r.size += len(v.Schema); r.size > maxBody {
+			return fmt.Errorf("the references have more than %d MiB", maxBody>>20)
 		}
 		r.found = append(r.found, reference{ref.Name, v.Schema})
 	}

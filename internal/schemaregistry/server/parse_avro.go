@@ -2,7 +2,10 @@
 
 package server
 
-import "github.com/connectd/connectd/internal/avroschema"
+import (
+	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/budget"
+)
 
 // parsedAvro is an Avro schema.
 type parsedAvro struct {
@@ -12,14 +15,15 @@ type parsedAvro struct {
 
 func parseAvro(text string, refs []reference, defaults bool) (parsed, error) {
 	var known []*avroschema.Schema
+	var shared budget.Budget
 	for _, ref := range refs {
-		s, err := avroschema.Options{LaxDefaults: true}.Parse(ref.text, known...)
+		s, err := avroschema.Options{LaxDefaults: true, Budget: &shared}.Parse(ref.text, known...)
 		if err != nil {
 			return nil, err
 		}
 		known = append(known, s)
 	}
-	s, err := avroschema.Options{LaxDefaults: !defaults}.Parse(text, known...)
+	s, err := avroschema.Options{LaxDefaults: !defaults, Budget: &shared}.Parse(text, known...)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +46,7 @@ func (p parsedAvro) equal(o parsed) bool {
 func (p parsedAvro) unreadable(writer parsed, readerName, writerName string) []string {
 	found, err := avroschema.CanRead(p.schema, writer.(parsedAvro).schema)
 	if err != nil {
-		return []string{"Unexpected exception during compatibility check: " + err.Error()}
+		return undecided(err)
 	}
 	var messages []string
 	for _, i := range found {

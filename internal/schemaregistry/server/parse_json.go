@@ -36,8 +36,12 @@ func (p parsedJSON) normalized() parsed  { return parsedJSON{jsonschema.Normaliz
 func (p parsedJSON) equal(o parsed) bool { return p.text() == o.text() }
 
 func (p parsedJSON) unreadable(writer parsed, readerName, writerName string) []string {
+	found, err := jsonschema.Check(writer.(parsedJSON).schema, p.schema)
+	if err != nil {
+		return undecided(err)
+	}
 	var messages []string
-	for _, d := range jsonschema.Check(writer.(parsedJSON).schema, p.schema) {
+	for _, d := range found {
 		messages = append(messages, d.Describe(readerName, writerName))
 	}
 	return messages

@@ -41,8 +41,12 @@ func (p parsedProtobuf) normalized() parsed {
 }
 
 func (p parsedProtobuf) unreadable(writer parsed, readerName, writerName string) []string {
+	found, err := protoschema.Check(writer.(parsedProtobuf).file, p.file)
+	if err != nil {
+		return undecided(err)
+	}
 	var messages []string
-	for _, d := range protoschema.Check(writer.(parsedProtobuf).file, p.file) {
+	for _, d := range found {
 		messages = append(messages, d.Describe(readerName, writerName))
 	}
 	return messages
