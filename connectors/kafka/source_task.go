@@ -89,7 +89,7 @@ func (s *sourceTask) Start(ctx context.Context, t connect.SourceTaskContext) err
 	if err != nil && s.merger != nil { // it would not wait for a backlog that it does not know
 		return err
 	}
-	s.fetcher = s.cluster.NewFetcher(kafka.FetcherOptions{Isolation: s.isolation, Warnings: t.Warnings})
+	s.fetcher = s.cluster.NewFetcher(kafka.FetcherOptions{Isolation: s.isolation, Warnings: t.Warnings, MemoryLimit: t.MemoryLimit})
 	s.fetcher.Assign(at...)
 	return nil
 }
@@ -397,6 +397,8 @@ func (s *sourceTask) recover(ctx context.Context, b *connect.Batch, run *kafka.R
 	case errors.Is(run.Err, kafka.ErrUnknownTopic):
 		s.checked = time.Time{}         // makes checkTopics report it
 		s.inputs[index].hasMore = false // nothing waits for records that are lost
+	case errors.As(run.Err, new(*kafka.BatchTooLargeError)):
+		err = fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err)
 	case !errors.Is(run.Err, kafka.ErrOffsetOutOfRange):
 		err = connect.Retriable(fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err))
 	default:

@@ -43,7 +43,11 @@ var XerialMagic = []byte("\x82SNAPPY\x00")
 // blocks, and are safe for concurrent use.
 var (
 	zstdReader = sync.OnceValues(func() (*zstd.Decoder, error) {
-		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(MaxSize))
+		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(usualSize))
+	})
+	// zstdCapped decodes no more than fits the buffer.
+	zstdCapped = sync.OnceValues(func() (*zstd.Decoder, error) {
+		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(MaxSize), zstd.WithDecodeAllCapLimit(true))
 	})
 	zstdWriter = sync.OnceValues(func() (*zstd.Encoder, error) {
 		return zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
@@ -67,18 +71,47 @@ func Decompress(codec int, src []byte, limit int) ([]byte, error) {
 	case LZ4:
 		return readBounded(lz4.NewReader(bytes.NewReader(src)), limit)
 	case Zstd:
-		r, err := zstdReader()
-		if err != nil {
-			return nil, err
-		}
-		b, err := r.DecodeAll(src, nil)
-		if err == nil && len(b) > limit {
-			err = ErrTooLarge
-		}
-		return b, err
+		return decompressZstd(src, limit)
 	}
 	return nil, ErrUnknownCodec
 }
+
+// usualSize is a size that few batches exceed.
+const usualSize = 8 << 20
+
+// decompressZstd allocates little more than limit. The library has its limit per decoder, or in the capacity of the buffer.
+func decompressZstd(src []byte, limit int) ([]byte, error) {
+	r, err := zstdReader()
+	if err != nil {
+		return nil, err
+	}
+	if b, err := r.DecodeAll(src, nil); err == nil && len(b) <= limit {
+		return b, nil
+	}
+	if r, err = zstdCapped(); err != nil {
+		return nil, err
+	}
+	var head zstd.Header
+	if err := head.Decode(src); err != nil {
+		return nil, err
+	}
+	if head.FrameContentSize > uint64(limit) {
+		return nil, ErrTooLarge
+	}
+	for size := min(max(len(src)*16, int(head.FrameContentSize)), limit); ; size = min(size*4, limit) {
+		b, err := r.DecodeAll(src, make([]byte, 0, size))
+		// If the buffer ends within a block, the error is that of a damaged block.
+		if full := errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && len(b)+zstdBlock > size; !full {
+			return b, err
+		}
+		if size == limit {
+			return nil, ErrTooLarge
+		}
+	}
+}
+
+// zstdBlock is the largest size of a decompressed block.
+const zstdBlock = 128 << 10
 
 func readBounded(r io.Reader, limit int) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))

@@ -93,7 +93,7 @@ func (f *Fetcher) freeConn(leader *sarama.Broker) (free *fetchConn, last bool, e
 }
 
 func (f *Fetcher) request(req map[TopicPartition]int64) *fetchRequest {
-	r := &fetchRequest{isolation: f.opts.Isolation, spare: f.spare, maxWait: f.opts.MaxWait, maxBytes: f.opts.MaxBytes, parts: make(map[TopicPartition]fetchFrom, len(req))}
+	r := &fetchRequest{isolation: f.opts.Isolation, spare: f.spare, maxWait: f.opts.MaxWait, maxBytes: f.opts.MaxBytes, memoryLimit: f.opts.MemoryLimit, parts: make(map[TopicPartition]fetchFrom, len(req))}
 	for tp, at := range req {
 		r.parts[tp] = fetchFrom{at, max(f.opts.PartitionBytes, f.want[tp].bytes)}
 	}

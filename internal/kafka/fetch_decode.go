@@ -38,6 +38,10 @@ type fetchedPart struct {
 	next    int64    // the offset after the last complete batch, or the requested one
 	cutOff  bool     // the response has not even one complete batch
 	err     error    // the records cannot be read
+
+	limits   *fetchMemory        // of the response
+	memory   int                 // that the records take
+	tooLarge *BatchTooLargeError // the batch at next
 }
 
 // end returns the offset up to which a consumer can read the partition.
@@ -57,11 +61,12 @@ func (r *fetchRequest) decode(body []byte) (map[TopicPartition]*fetchedPart, tim
 	}
 	d.int32() // session id
 	parts := make(map[TopicPartition]*fetchedPart, len(r.parts))
+	limits := newFetchMemory(r.memoryLimit)
 	for range d.count() {
 		topic := string(d.string())
 		for range d.count() {
 			tp := TopicPartition{Topic: topic, Partition: d.int32()}
-			part := &fetchedPart{code: sarama.KError(d.int16()), highWatermark: d.int64(), lastStable: d.int64()}
+			part := &fetchedPart{code: sarama.KError(d.int16()), highWatermark: d.int64(), lastStable: d.int64(), limits: limits}
 			d.int64() // log start offset
 			aborted := d.aborted()
 			d.int32() // preferred read replica
@@ -100,6 +105,9 @@ func (p *fetchedPart) decode(b []byte, aborted []abortedTransaction, iso Isolati
 	index := newAbortedIndex(aborted, iso)
 	from := p.next
 	for len(b) >= batchHead {
+		if p.limits.left <= 0 {
+			return
+		}
 		if b[16] < 2 {
 			p.err = errOldFormat
 			return
@@ -112,7 +120,7 @@ func (p *fetchedPart) decode(b []byte, aborted []abortedTransaction, iso Isolati
 			p.err = fmt.Errorf("%w at offset %d", errChecksum, p.next)
 			return
 		}
-		if p.err = p.batch(b[:size], index); p.err != nil {
+		if p.err = p.batch(b[:size], index); p.err != nil || p.tooLarge != nil {
 			return
 		}
 		b = b[size:]
@@ -134,7 +142,14 @@ func (p *fetchedPart) batch(b []byte, index *abortedIndex) error {
 		index.control(producer, b[batchHead:])
 	case attributes&batchTransactional != 0 && index.contains(producer):
 	default:
-		if err := p.appendBatch(b, attributes); err != nil {
+		before := len(p.records)
+		err := p.appendBatch(b, attributes)
+		if errors.Is(err, compression.ErrTooLarge) {
+			p.records, p.tooLarge = p.records[:before], &BatchTooLargeError{Last: last, Limit: p.limits.batch}
+			p.limits.left = 0 // the attempt has taken that much
+			return nil
+		}
+		if err != nil {
 			return fmt.Errorf("read batch up to offset %d: %w", last, err)
 		}
 	}
@@ -146,18 +161,27 @@ func (p *fetchedPart) appendBatch(b []byte, attributes uint16) error {
 	be := binary.BigEndian
 	base, first, most := int64(be.Uint64(b)), int64(be.Uint64(b[27:])), int64(be.Uint64(b[35:]))
 	count := int(int32(be.Uint32(b[57:])))
-	records, err := compression.Decompress(int(attributes&batchCodec), b[batchHead:], compression.MaxSize)
+	records, err := compression.Decompress(int(attributes&batchCodec), b[batchHead:], p.limits.batch)
 	if err != nil {
 		return err
 	}
 	if count < 0 || count > len(records)/minRecordBytes {
 		return errMalformedRecord
 	}
+	d := recordDecoder{b: records, memory: len(records) + count*recordMemory}
+	if attributes&batchCodec != compression.None {
+		d.limit = p.limits.batch
+	}
+	if d.tooLarge() {
+		return compression.ErrTooLarge
+	}
 	p.records = slices.Grow(p.records, count)
-	d := recordDecoder{b: records}
 	for range count {
 		r := Record{Timestamp: first, Offset: base, Compression: int8(attributes & batchCodec)}
 		d.record(&r)
+		if d.bad && d.tooLarge() {
+			return compression.ErrTooLarge
+		}
 		if d.bad {
 			return errMalformedRecord
 		}
@@ -168,6 +192,10 @@ func (p *fetchedPart) appendBatch(b []byte, attributes uint16) error {
 			r.Timestamp, r.LogAppendTime = most, true
 		}
 		p.records = append(p.records, r)
+	}
+	p.memory += d.memory
+	if d.limit > 0 { // other batches are in memory already
+		p.limits.left -= d.memory
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 
 // decoded decodes the records of a partition from this offset on.
 func decoded(from int64, b []byte) *fetchedPart {
-	p := &fetchedPart{next: from}
+	p := &fetchedPart{next: from, limits: newFetchMemory(0)}
 	p.decode(b, nil, ReadCommitted)
 	return p
 }

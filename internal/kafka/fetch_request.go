@@ -18,12 +18,13 @@ const (
 
 // fetchRequest asks a broker for records of some partitions.
 type fetchRequest struct {
-	isolation Isolation
-	maxWait   time.Duration
-	maxBytes  int32
-	parts     map[TopicPartition]fetchFrom
-	spare     <-chan []Record // memory for records; see Fetcher.Reuse
-	endsOnly  bool            // records are not decoded
+	isolation   Isolation
+	maxWait     time.Duration
+	maxBytes    int32
+	memoryLimit int64 // see FetcherOptions
+	parts       map[TopicPartition]fetchFrom
+	spare       <-chan []Record // memory for records; see Fetcher.Reuse
+	endsOnly    bool            // records are not decoded
 }
 
 // fetchFrom is the offset from which a partition is read, and the most bytes that are read unless the first

@@ -25,6 +25,9 @@ type FetcherOptions struct {
 	// MaxBytes limits the size of a response, PartitionBytes that of each partition in it; 0
 	// means fetch.max.bytes and max.partition.fetch.bytes of the settings.
 	MaxBytes, PartitionBytes int32
+	// MemoryLimit is how many bytes the records of a compressed batch may take, within 16 and 256 MiB; 0 means the most. The
+	// runs of one response take a quarter of it at most, and one more batch.
+	MemoryLimit int64
 	// Warnings receives a warning for each partition that cannot be read for more than 5 s
 	// although the cluster responds. It may be nil.
 	Warnings *connect.Warnings
@@ -45,7 +48,9 @@ type Run struct {
 	// End is the last stable offset (with ReadUncommitted, the high watermark) returned by the
 	// broker.
 	End int64
-	// Err says that the partition cannot be read: ErrUnknownTopic, ErrOffsetOutOfRange, or the
+	// Memory is about how many bytes the records take, decompressed.
+	Memory int64
+	// Err says that the partition cannot be read: ErrUnknownTopic, ErrOffsetOutOfRange, a *BatchTooLargeError, or the
 	// broker's error. It is not fetched again until it is reassigned.
 	Err error
 
@@ -398,6 +403,10 @@ func (f *Fetcher) run(tp TopicPartition, p *position, part *fetchedPart) (*Run, 
 	f.clearFailures(tp)
 	end := part.end(f.opts.Isolation)
 	f.noteProgress(p, part.next, end)
+	if part.tooLarge != nil && part.next == p.next {
+		p.paused = true
+		return &Run{TopicPartition: tp, Next: p.next, Err: part.tooLarge}, nil
+	}
 	if part.err != nil {
 		return nil, fmt.Errorf("read %s-%d at %d: %w", tp.Topic, tp.Partition, p.next, part.err)
 	}
@@ -409,7 +418,7 @@ func (f *Fetcher) run(tp TopicPartition, p *position, part *fetchedPart) (*Run, 
 		return nil, nil
 	}
 	p.bytes, p.next = 0, part.next
-	return &Run{TopicPartition: tp, Records: part.records, memory: part.records, Next: part.next, End: end}, nil
+	return &Run{TopicPartition: tp, Records: part.records, memory: part.records, Next: part.next, End: end, Memory: int64(part.memory)}, nil
 }
 
 // Close aborts pending requests and closes the connections.

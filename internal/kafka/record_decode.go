@@ -14,7 +14,11 @@ var errMalformedRecord = errors.New("malformed record")
 type recordDecoder struct {
 	b   []byte
 	bad bool
+	// memory is what the batch takes with the headers so far, and limit the most; 0 for none.
+	memory, limit int
 }
+
+func (d *recordDecoder) tooLarge() bool { return d.limit > 0 && d.memory > d.limit }
 
 // record reads a record. Timestamp and Offset of r must be those that the batch starts with.
 func (d *recordDecoder) record(r *Record) {
@@ -38,6 +42,10 @@ func (d *recordDecoder) record(r *Record) {
 
 func (d *recordDecoder) headers(r *Record, n int64) {
 	if n < 0 || n > int64(len(d.b)/2) {
+		d.bad = true
+		return
+	}
+	if d.memory += int(n) * headerMemory; d.tooLarge() {
 		d.bad = true
 		return
 	}

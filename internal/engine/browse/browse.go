@@ -26,8 +26,12 @@ const (
 	MaxRecords     = 1000
 	maxScanned     = 50_000
 	maxBytes       = 64 << 20
+	maxBatch       = 16 << 20 // decompressed
 	maxTime        = 5 * time.Second
 )
+
+// headerSize is what a header takes in an answer besides its texts.
+const headerSize = 128
 
 // Query selects records. The zero value selects the newest ones.
 type Query struct {
@@ -103,7 +107,7 @@ func Read(ctx context.Context, cluster *kafka.Cluster, plugins *connect.Plugins,
 	}
 	b.decoder = newDecoder(plugins, settings)
 	defer b.decoder.close()
-	b.fetcher = cluster.NewFetcher(kafka.FetcherOptions{MaxBytes: 4 << 20, PartitionBytes: 1 << 20})
+	b.fetcher = cluster.NewFetcher(kafka.FetcherOptions{MaxBytes: 4 << 20, PartitionBytes: 1 << 20, MemoryLimit: maxBatch})
 	defer b.fetcher.Close()
 	out := Result{Topic: topic, Partitions: partitions}
 	var next map[int32]int64
@@ -232,7 +236,7 @@ func (b *browser) scan(ctx context.Context, from, to map[int32]int64, enough int
 		}
 	}()
 	for len(open) > 0 {
-		if b.scanned >= maxScanned || b.bytes >= maxBytes || ctx.Err() != nil {
+		if b.exhausted(ctx) {
 			return found, next, false, nil
 		}
 		runs, err := b.fetcher.Poll(ctx)
@@ -245,10 +249,10 @@ func (b *browser) scan(ctx context.Context, from, to map[int32]int64, enough int
 			if !reading {
 				continue
 			}
-			if run.Err != nil {
-				return nil, nil, false, fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err)
+			matching, end, err := b.take(ctx, run, to[run.Partition], enough-n)
+			if err != nil {
+				return nil, nil, false, err
 			}
-			matching, end := b.match(run, to[run.Partition], enough-n)
 			found, next[run.Partition] = append(found, matching...), end
 			open[run.Partition] = n + len(matching)
 			if full := open[run.Partition] >= enough; full || end >= to[run.Partition] {
@@ -261,18 +265,40 @@ func (b *browser) scan(ctx context.Context, from, to map[int32]int64, enough int
 	return found, next, all, nil
 }
 
+// exhausted reports whether a limit of the request is reached, or its client has left.
+func (b *browser) exhausted(ctx context.Context) bool {
+	return b.scanned >= maxScanned || b.bytes >= maxBytes || ctx.Err() != nil
+}
+
+// take is match for a run that may have an error. A batch that is too large is shown as one record that says so.
+func (b *browser) take(ctx context.Context, run *kafka.Run, to int64, enough int) (found []Record, next int64, err error) {
+	var large *kafka.BatchTooLargeError
+	switch {
+	case errors.As(run.Err, &large):
+		b.bytes += maxBatch
+		b.fetcher.Assign(kafka.TopicOffset{TopicPartition: run.TopicPartition, Offset: large.Last + 1})
+		why := fmt.Sprintf("the batch up to offset %d is not shown: it takes more than %d MiB when it is decompressed", large.Last, maxBatch>>20)
+		skipped := Record{Partition: run.Partition, Offset: run.Next, Key: plain(nil), Value: Text{Format: formatText, Truncated: true, Error: why}}
+		return []Record{skipped}, min(large.Last+1, to), nil
+	case run.Err != nil:
+		return nil, 0, fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err)
+	}
+	found, next = b.match(ctx, run, to, enough)
+	return found, next, nil
+}
+
 // match returns the records of a run below an offset that match the query, and the offset after them.
-func (b *browser) match(run *kafka.Run, to int64, enough int) (found []Record, next int64) {
+func (b *browser) match(ctx context.Context, run *kafka.Run, to int64, enough int) (found []Record, next int64) {
 	for i := range run.Records {
 		r := &run.Records[i]
 		if r.Offset >= to {
 			return found, to
 		}
-		if len(found) == enough || b.scanned >= maxScanned {
+		if len(found) == enough || b.exhausted(ctx) {
 			return found, r.Offset
 		}
 		b.scanned++
-		b.bytes += r.Size()
+		b.bytes += r.Size() + len(r.Headers)*headerSize
 		if out, ok := b.record(run.Partition, r); ok {
 			found = append(found, out)
 		}
@@ -308,6 +334,7 @@ func (b *browser) record(partition int32, r *kafka.Record) (Record, bool) {
 		return Record{}, false
 	}
 	out.Value = b.decoder.text(b.topic, false, header, r.Value)
+	b.bytes += max(len(out.Key.Text)+len(out.Value.Text)-r.Size(), 0) // what a schema has added
 	part := strings.ToLower(b.q.Contains)
 	if part != "" && !strings.Contains(strings.ToLower(out.Value.Text), part) && !strings.Contains(strings.ToLower(out.Key.Text), part) {
 		return Record{}, false

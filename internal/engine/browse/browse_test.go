@@ -3,6 +3,7 @@
 package browse
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,19 +24,21 @@ type browsed struct {
 	t       *testing.T
 	cluster *kafka.Cluster
 	topic   string
+	addr    string
 }
 
 func newTopic(t *testing.T) browsed {
 	t.Helper()
 	t.Parallel()
-	s, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": brokertest.Start(t)})
+	addr := brokertest.Start(t)
+	s, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": addr})
 	if len(errs) > 0 {
 		t.Fatal(errs)
 	}
 	c, err := kafka.Open(testkit.Deadline(t), s)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, c.Close()) })
-	b := browsed{t, c, brokertest.Topic(t, "browsed")}
+	b := browsed{t, c, brokertest.Topic(t, "browsed"), addr}
 	_, err = c.EnsureTopic(testkit.Deadline(t), kafka.TopicSpec{Name: b.topic, Partitions: 2, Replication: 1})
 	testkit.Must(t, err)
 	return b
@@ -235,5 +238,39 @@ func TestPositionsAreChecked(t *testing.T) {
 		if at, err := ParsePositions(text); !errors.Is(err, ErrQuery) {
 			t.Errorf("%s is %v, %v", text, at, err)
 		}
+	}
+}
+
+func TestLargeBatchIsLeftOut(t *testing.T) {
+	b := newTopic(t)
+	s, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": b.addr, "compression.type": "zstd", "max.request.size": "100000000"})
+	testkit.Must(t, errs.OrNil())
+	var err error
+	b.cluster, err = kafka.Open(testkit.Deadline(t), s)
+	testkit.Must(t, err)
+	defer b.cluster.Close()
+	for _, size := range []int{1, maxBatch + 1, 1} {
+		b.produce(0, kafka.Record{Value: make([]byte, size), Timestamp: base})
+	}
+	if r := b.read(Query{}); offsets(r) != "0:0 0:1 0:2" || !strings.Contains(r.Records[1].Value.Error, "more than 16 MiB") || r.Records[2].Value.Size != 1 {
+		t.Errorf("got %+v", r)
+	}
+}
+
+type broken struct{ connect.Converter }
+
+func TestPanicOfAConverterIsShown(t *testing.T) {
+	d := decoder{values: []connect.Converter{broken{}}}
+	if got := d.text("t", false, nil, []byte{0, 0, 0, 0, 1}); !strings.Contains(got.Error, "panic") || got.Format != formatHex {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRecordsAreNotDecodedForAClientThatHasLeft(t *testing.T) {
+	ctx, leave := context.WithCancel(t.Context())
+	leave()
+	b := browser{decoder: &decoder{}}
+	if found, next := b.match(ctx, &kafka.Run{Records: []kafka.Record{{Offset: 3}}, Next: 4}, 10, 10); len(found) != 0 || next != 3 {
+		t.Errorf("got %v, and %d as the next offset", found, next)
 	}
 }

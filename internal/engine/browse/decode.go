@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/convert"
 )
 
@@ -51,7 +52,7 @@ type Text struct {
 
 func (t *Text) shorten() {
 	if len(t.Text) > maxText {
-		t.Text, t.Truncated = strings.ToValidUTF8(t.Text[:maxText], ""), true
+		t.Text, t.Truncated = strings.Clone(strings.ToValidUTF8(t.Text[:maxText], "")), true
 	}
 }
 
@@ -151,7 +152,17 @@ func (d *decoder) text(topic string, isKey bool, header func(string) []byte, dat
 	return out
 }
 
-func decode(c connect.Converter, a *connect.Arena, topic string, header func(string) []byte, data []byte) (*connect.Schema, connect.Value, error) {
+// decode decodes a key or value within the limits of a request. A panic of the converter is an error.
+func decode(c connect.Converter, a *connect.Arena, topic string, header func(string) []byte, data []byte) (s *connect.Schema, v connect.Value, err error) {
+	a.Allow(maxBytes)
+	defer func() {
+		if x := recover(); x != nil {
+			_, err = budget.Recovered(x)
+		}
+		if err == nil && connect.SizeOf(v, maxBytes) > maxBytes {
+			err = fmt.Errorf("the value is not shown: it takes more than %d MiB", maxBytes>>20)
+		}
+	}()
 	if aware, ok := c.(connect.HeaderAwareConverter); ok {
 		return aware.ToConnectWithHeaders(a, topic, header, data)
 	}
@@ -165,7 +176,7 @@ func (d *decoder) envelope(topic string, data []byte) Text {
 		return out
 	}
 	d.arena.Reset()
-	if _, v, err := d.json.ToConnect(&d.arena, topic, data); err == nil {
+	if _, v, err := decode(d.json, &d.arena, topic, func(string) []byte { return nil }, data); err == nil {
 		out.Text = string(convert.AppendJSON(nil, v))
 	}
 	return out

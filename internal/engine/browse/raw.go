@@ -4,6 +4,7 @@ package browse
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -27,7 +28,7 @@ func Raw(ctx context.Context, cluster *kafka.Cluster, topic string, from map[int
 	if from == nil {
 		from = b.starts
 	}
-	f := cluster.NewFetcher(kafka.FetcherOptions{Isolation: kafka.ReadCommitted})
+	f := cluster.NewFetcher(kafka.FetcherOptions{Isolation: kafka.ReadCommitted, MemoryLimit: maxBytes})
 	defer f.Close()
 	left := map[int32]int{}
 	for p, at := range from {
@@ -39,6 +40,7 @@ func Raw(ctx context.Context, cluster *kafka.Cluster, topic string, from map[int
 	var out []RawRecord
 	for len(left) > 0 {
 		runs, err := f.Poll(ctx)
+		err = cmp.Or(err, ctx.Err())
 		if err != nil {
 			return nil, fmt.Errorf("read topic %s: %w", topic, err)
 		}
