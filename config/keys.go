@@ -30,6 +30,7 @@ const (
 	LogLevel         = "log.level"
 	TransactionBytes = "task.transaction.max.bytes"
 	ConnectorMemory  = "connector.memory.max.bytes"
+	WorkerMemory     = "worker.memory.max.bytes"
 )
 
 const (
@@ -59,6 +60,8 @@ func ownKeys() []connect.ConfigKey {
 		connect.IntKey(TransactionBytes, 8388608, "Maximum size of a task's transaction in bytes. A task buffers up to two transactions.").
 			Validate(connect.AtLeast(1 << 16)),
 		connect.LongKey(ConnectorMemory, 0, "Memory in bytes that the tasks of one connector may use for records that are not committed yet and for state; they wait when it is reached. A connector can override it with memory.max.bytes. Not set: half of the memory that the worker may use, by GOMEMLIMIT, the control group or the machine.").
+			Nullable().Validate(connect.AtLeast(1 << 20)),
+		connect.LongKey(WorkerMemory, 0, "The same for all connectors of the worker together. When it is reached, those that use more than 1 MiB wait. Not set: 60 % of the memory that the worker may use, or connector.memory.max.bytes if that is more.").
 			Nullable().Validate(connect.AtLeast(1 << 20)),
 	}
 }

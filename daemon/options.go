@@ -78,14 +78,19 @@ func (d *daemon) runtimeSettings() runtime.WorkerSettings {
 	if d.broker != nil {
 		replication = 1
 	}
-	memory := usableMemory("/") / 2
+	usable := usableMemory("/")
+	memory := usable / 2
 	if !s.IsNull(config.ConnectorMemory) {
 		memory = s.Int64(config.ConnectorMemory)
+	}
+	total := max(usable/5*3, memory) // with GOGC=50 the heap then takes 90 %
+	if !s.IsNull(config.WorkerMemory) {
+		total = s.Int64(config.WorkerMemory)
 	}
 	return runtime.WorkerSettings{
 		ClusterID:      d.clusterID,
 		NoTransactions: d.plain, RetentionByTimestamp: d.broker == nil,
-		ConnectorMemory:  memory,
+		ConnectorMemory: memory, Memory: &runtime.WorkerMemory{Limit: total, Warnings: d.warnings},
 		TransactionBytes: s.Int(config.TransactionBytes), Replication: int16(replication), StopTimeout: s.Millis("task.shutdown.graceful.timeout.ms"),
 		Common: maps.Clone(common), Producer: role("producer"), Consumer: role("consumer"), Admin: role("admin"), Converters: converters,
 		FlushInterval: s.Millis("offset.flush.interval.ms"), NoTopicCreation: !s.Bool("topic.creation.enable"),

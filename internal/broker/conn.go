@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -101,7 +102,13 @@ type call struct {
 }
 
 // serve handles requests until the client disconnects, sends a malformed request, or ctx ends.
-func (c *conn) serve(ctx context.Context) error {
+func (c *conn) serve(ctx context.Context) (err error) {
+	defer func() { // closing the connection is the only answer that all requests of the protocol have
+		if x := recover(); x != nil {
+			c.b.o.Log.Error("request failed with a panic", "panic", x, "stack", string(debug.Stack()))
+			err = fmt.Errorf("panic: %v", x)
+		}
+	}()
 	for {
 		err := c.next(ctx)
 		if errors.Is(err, errDisconnected) || ctx.Err() != nil {

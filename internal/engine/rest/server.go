@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -250,6 +251,7 @@ type endpoint struct {
 // ServeHTTP checks the request and routes it.
 func (f endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s := f.s
+	defer s.answerPanic(w, r)
 	s.answerProbe(w, r)
 	for i := range s.o.Headers {
 		s.o.Headers[i].apply(w.Header(), time.Now())
@@ -273,6 +275,18 @@ func (f endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.mux.ServeHTTP(w, r)
+}
+
+// answerPanic answers a request whose handler has panicked. It must be deferred.
+func (s *Server) answerPanic(w http.ResponseWriter, r *http.Request) {
+	switch x := recover(); x {
+	case nil:
+	case http.ErrAbortHandler:
+		panic(x)
+	default:
+		s.o.Log.Error("request failed with a panic", "method", r.Method, "path", r.URL.Path, "panic", x, "stack", string(debug.Stack()))
+		answer(w, nil, errors.New("internal error; the log of the worker has the details"))
+	}
 }
 
 func (p Part) serves(path string) bool {

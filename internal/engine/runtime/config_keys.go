@@ -43,6 +43,9 @@ const (
 	keyMemory           = "memory.max.bytes"
 )
 
+// MaxTasks is the upper limit of tasks.max.
+const MaxTasks = 1000
+
 // StateMissing is a key of stateful transforms, after the prefix transforms.<alias>. It says whether the
 // transform may start without state although the connector has offsets.
 const StateMissing = "state.missing"
@@ -122,7 +125,7 @@ func commonKeys() []connect.ConfigKey {
 			Require().High().In(groupCommon).Display(2, "LONG", "Connector class"),
 		version("connector.plugin.version", "connector", 3, medium, "MEDIUM", "Connector version"),
 		connect.IntKey(keyTasksMax, 1, "Maximum number of tasks to use for this connector.").
-			Validate(connect.AtLeast(1)).High().In(groupCommon).Display(4, "SHORT", "Tasks max"),
+			Validate(connect.Between(1, MaxTasks)).High().In(groupCommon).Display(4, "SHORT", "Tasks max"),
 		connect.BoolKey("tasks.max.enforce", true,
 			"(Deprecated) Whether to enforce that the tasks.max property is respected by the connector. By default, connectors that generate too many tasks will fail, and existing sets of tasks that exceed the tasks.max property will also be failed. If this property is set to false, then connectors will be allowed to generate more than the maximum number of tasks, and existing sets of tasks that exceed the tasks.max property will be allowed to run. This property is deprecated and will be removed in an upcoming major release.").
 			Low().In(groupCommon).Display(5, "SHORT", "Enforce tasks max"),

@@ -28,6 +28,7 @@ type input struct {
 	output   string
 
 	record      *connect.Record          // that is being decoded
+	decoding    recordPart               // of that record
 	headerValue func(name string) []byte // the method rawHeader; made once, since that allocates
 }
 
@@ -48,20 +49,30 @@ func newTopicInput(p *parts) *input {
 // decode sets key and value of a record from its bytes.
 func (in *input) decode(a *connect.Arena, r *connect.Record) *failure {
 	var err error
-	in.record = r
+	in.record, in.decoding = r, inKey
 	if r.KeySchema, r.Key, err = in.key.decode(a, r.Topic, in.headerValue, r.RawKey); err != nil {
-		return &failure{stage: connect.StageKeyConverter, class: in.key.class, err: err, decoding: true}
+		return in.failed(err)
 	}
+	in.decoding = inValue
 	if r.ValueSchema, r.Value, err = in.value.decode(a, r.Topic, in.headerValue, r.RawValue); err != nil {
-		return &failure{stage: connect.StageValueConverter, class: in.value.class, err: err, decoding: true}
+		return in.failed(err)
 	}
+	in.decoding = inNothing
 	return nil
+}
+
+// failed returns the failure of the converter that is running.
+func (in *input) failed(err error) *failure {
+	stage, class := in.decoding.converter(&in.key, &in.value, &in.header)
+	in.decoding = inNothing
+	return &failure{stage: stage, class: class, err: err, decoding: true}
 }
 
 // decodeHeaders replaces the headers of r by decoded ones. r is a copy of the input record, whose
 // headers stay bytes for the next attempt and for error records.
 func (in *input) decodeHeaders(a *connect.Arena, r *connect.Record) *failure {
 	raw := r.Headers
+	in.decoding = inHeaders
 	r.Headers = a.Headers(len(raw))
 	for i := range raw {
 		h := &r.Headers[i]
@@ -71,9 +82,10 @@ func (in *input) decodeHeaders(a *connect.Arena, r *connect.Record) *failure {
 		}
 		var err error
 		if h.Schema, h.Value, err = in.header.ToConnectHeader(a, r.Topic, h.Key, h.Value.Bytes()); err != nil {
-			return &failure{stage: connect.StageHeaderConverter, class: in.header.class, err: err, decoding: true}
+			return in.failed(err)
 		}
 	}
+	in.decoding = inNothing
 	return nil
 }
 

@@ -43,6 +43,16 @@ type topicWriter struct {
 	// passKey and passValue say that the converters of input and output are the same, so that
 	// a key or value that no transform has changed keeps its bytes.
 	passKey, passValue bool
+	// encoding is the part of a record that is being converted.
+	encoding recordPart
+}
+
+// converting returns the converter that is running, for the failure of a panic. w may be nil.
+func (w *topicWriter) converting() (connect.Stage, string) {
+	if w == nil {
+		return connect.StageTransformation, ""
+	}
+	return w.encoding.converter(&w.key, &w.value, &w.header)
 }
 
 func (t *Task) newTopicWriter(c *client, refused map[refusal]error) (*topicWriter, error) {
@@ -74,6 +84,7 @@ func (w *topicWriter) write(tx *transaction, in, r *connect.Record) *failure {
 		out.Timestamp = w.now
 	}
 	if len(r.Headers) > 0 {
+		w.encoding = inHeaders
 		hs, f := w.headers(tx, r)
 		if f != nil {
 			return f
@@ -81,11 +92,13 @@ func (w *topicWriter) write(tx *transaction, in, r *connect.Record) *failure {
 		out.Headers = hs
 	}
 	var f *failure
+	w.encoding = inKey
 	if w.passKey && in != nil && r.KeySchema == in.KeySchema && same(r.Key, in.Key) {
 		out.Key = copied(tx, in.RawKey)
 	} else if out.Key, f = encode(&w.key, tx, r.Topic, r.KeySchema, r.Key, connect.StageKeyConverter); f != nil {
 		return f
 	}
+	w.encoding = inValue
 	if w.passValue && in != nil && r.ValueSchema == in.ValueSchema && same(r.Value, in.Value) {
 		out.Value = copied(tx, in.RawValue)
 	} else if out.Value, f = encode(&w.value, tx, r.Topic, r.ValueSchema, r.Value, connect.StageValueConverter); f != nil {

@@ -86,9 +86,7 @@ func (r *sinkRun) held(fetched []kafka.Run) int64 {
 		n += r.tables.Pending() + r.tables.Memory()
 	}
 	for i := range fetched {
-		for j := range fetched[i].Records {
-			n += int64(len(fetched[i].Records[j].Key) + len(fetched[i].Records[j].Value))
-		}
+		n += fetched[i].Memory
 	}
 	return n
 }
@@ -140,7 +138,8 @@ func (r *sinkRun) take(ctx context.Context, run *kafka.Run) error {
 		if ctx.Err() != nil || r.isOver() {
 			return nil
 		}
-		if err := r.process(ctx, run.TopicPartition, rs[:n]); err != nil {
+		n, err := r.process(ctx, run.TopicPartition, rs[:n])
+		if err != nil {
 			return err
 		}
 		if r.rewind() {
@@ -181,8 +180,8 @@ func (r *sinkRun) fetchFailed(ctx context.Context, run *kafka.Run) error {
 	return nil
 }
 
-// process takes records of one partition through the pipeline and puts the result.
-func (r *sinkRun) process(ctx context.Context, tp kafka.TopicPartition, rs []kafka.Record) error {
+// process takes records of one partition through the pipeline and puts the result. It returns how many it has taken.
+func (r *sinkRun) process(ctx context.Context, tp kafka.TopicPartition, rs []kafka.Record) (done int, err error) {
 	r.load(tp, rs)
 	r.t.crash("after-read")
 	now := millis(r.t.o.Now)
@@ -192,11 +191,11 @@ func (r *sinkRun) process(ctx context.Context, tp kafka.TopicPartition, rs []kaf
 	r.chain.use(&r.batch.Arena, now)
 	done, ended := r.processRecords(ctx)
 	if ended != nil && !isRecordError(ended) && !errors.Is(ended, errStopped) {
-		return ended
+		return 0, ended
 	}
 	r.countDropped()
 	if err := r.storeError(); err != nil {
-		return err
+		return 0, err
 	}
 	r.t.crash("after-transform")
 	if r.first {
@@ -204,20 +203,26 @@ func (r *sinkRun) process(ctx context.Context, tp kafka.TopicPartition, rs []kaf
 		r.t.crash("first-record")
 	}
 	if err := r.out.put(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	r.tx.inputs += done
 	if done > 0 {
 		r.next[tp] = rs[done-1].Offset + 1
 	}
-	return ended
+	return done, ended
 }
 
-// processRecords takes the records of the batch through the pipeline. It returns how many were processed before an error.
+// processRecords takes the records of the batch through the pipeline. It returns how many were processed.
 func (r *sinkRun) processRecords(ctx context.Context) (done int, err error) {
 	r.turn.begin()
 	defer r.turn.end()
 	for i := range r.batch.Records {
+		if isLarge(&r.batch) { // the connector gets the values so far, and the rest in another batch
+			rest := int64(len(r.batch.Records) - i)
+			r.m.Polled.Add(-rest)
+			r.m.Active.Add(-rest)
+			return i, nil
+		}
 		if err := r.record(ctx, r.in, &r.batch, i); err != nil {
 			return i, err
 		}

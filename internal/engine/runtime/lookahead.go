@@ -32,6 +32,13 @@ func (p *pipeline) lookAhead(in *input, i int) {
 	if i < a.next {
 		return
 	}
+	defer func() {
+		a.batch.Arena.Allow(0)
+		if recover() != nil { // the record that has caused it does so again, and fails, when its turn comes
+			a.next, in.decoding = max(min(a.to+1, a.next), i+1), inNothing
+		}
+	}()
+	a.batch.Arena.Allow(largeArena) // large records are decoded one at a time
 	all := a.batch.Records
 	a.from, a.to, a.failed = i, i, nil
 	a.next = min(i+state.PrefetchKeys, len(all))

@@ -108,6 +108,8 @@ type WorkerSettings struct {
 	BatchBytes, BatchRecords, TransactionBytes int
 	// ConnectorMemory is the limit for connectors that do not set memory.max.bytes; zero means no limit.
 	ConnectorMemory int64
+	// Memory limits all connectors together; nil for no limit.
+	Memory *WorkerMemory
 	// RefreshInterval is the interval at which a sink looks for new topics and partitions, and a task with side
 	// inputs for changes of their topics; zero means 5 s.
 	RefreshInterval time.Duration
@@ -181,6 +183,9 @@ func (o *TaskOptions) setDefaults() {
 		w.Replication = -1
 	}
 	w.TransactionBytes = orElse(w.TransactionBytes, defaultTransaction)
+	if w.Memory == nil {
+		w.Memory = &WorkerMemory{Limit: math.MaxInt64}
+	}
 	if w.ConnectorMemory == 0 {
 		w.ConnectorMemory = math.MaxInt64
 	}

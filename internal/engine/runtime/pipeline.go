@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/kafka"
@@ -36,6 +37,7 @@ type pipeline struct {
 	t        *Task
 	chain    *chain
 	output   output
+	writer   *topicWriter  // nil if nothing is written to topics
 	tx       *transaction  // the open one
 	tables   *state.Tables // nil unless a transform keeps state
 	errors   errorHandler
@@ -48,6 +50,8 @@ type pipeline struct {
 	ahead    lookahead
 	over     <-chan struct{} // closed when a sink has to give up its partitions
 	outage   string          // the subject of the warning about an outage, while it is up
+	// stackLogged says that the stack of a panic is in the log. Further ones are only record errors.
+	stackLogged bool
 
 	// delivered says that a record has reached the output, and accepted that a sink has taken one.
 	delivered, accepted bool
@@ -64,7 +68,7 @@ type pipeline struct {
 
 func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pipeline, error) {
 	p := &pipeline{
-		t: t, chain: t.p.chain, tx: &transaction{}, errors: t.newErrorHandler(w), retry: newRetry(t.p.framework, t.o.Now),
+		t: t, chain: t.p.chain, writer: w, tx: &transaction{}, errors: t.newErrorHandler(w), retry: newRetry(t.p.framework, t.o.Now),
 		m: t.o.Metrics, log: t.o.Log, warnings: t.o.warnings, turn: turn{m: t.o.Metrics},
 	}
 	if p.errors.topic != "" {
@@ -81,6 +85,11 @@ func (t *Task) newPipeline(ctx context.Context, c *client, w *topicWriter) (*pip
 // this one have been committed, and so does errStopped.
 func (p *pipeline) record(ctx context.Context, in *input, b *connect.Batch, i int) error {
 	p.ctx, p.in, p.batch, p.index = ctx, in, b, i
+	if isLarge(b) {
+		if p.shed(b, i); ctx.Err() != nil { // such records are slow
+			return errStopped
+		}
+	}
 	f := p.attempt()
 	if f != nil {
 		return p.retryRecord(f)
@@ -107,7 +116,16 @@ func (p *pipeline) attempt() *failure {
 	return f
 }
 
-func (p *pipeline) processOnce(r *connect.Record) *failure {
+// processOnce has the only handler of panics on the path of a record.
+func (p *pipeline) processOnce(r *connect.Record) (f *failure) {
+	p.batch.Arena.Allow(budget.Record)
+	defer func() {
+		p.batch.Arena.Allow(0)
+		p.chain.timing = false
+		if x := recover(); x != nil {
+			f = p.panicked(x)
+		}
+	}()
 	if r.Err != nil {
 		return &failure{stage: connect.StageTaskPoll, err: r.Err}
 	}
@@ -115,7 +133,7 @@ func (p *pipeline) processOnce(r *connect.Record) *failure {
 		p.copy = *r
 		return p.chain.run(p.in.entry, &p.copy)
 	}
-	f := p.decode(r)
+	f = p.decode(r)
 	p.copy = *r
 	if f != nil {
 		return f

@@ -171,6 +171,7 @@ func (r *sourceRun) process(ctx context.Context, b *sharedBatch) error {
 	if r.tx.opened.IsZero() {
 		r.tx.opened = r.t.o.Now()
 	}
+	r.t.hold(r.out.held() + int64(b.Bytes()))
 	if err := r.openNewState(ctx, b); err != nil {
 		return err
 	}

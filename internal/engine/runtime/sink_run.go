@@ -114,7 +114,7 @@ func (r *sinkRun) open(ctx context.Context) error {
 	r.in, r.out = newTopicInput(t.p), &sinkOutput{t: t, p: r.pipeline, group: r}
 	r.pipeline.output = r.out
 	r.restorer = &stateRestorer{t: t, p: r.pipeline, cluster: cluster}
-	r.fetcher = cluster.NewFetcher(kafka.FetcherOptions{Isolation: r.settings.Isolation, Warnings: t.o.warnings})
+	r.fetcher = cluster.NewFetcher(kafka.FetcherOptions{Isolation: r.settings.Isolation, Warnings: t.o.warnings, MemoryLimit: t.fetchMemory()})
 	r.member = r.subscription.member(t.sinkGroup(), t.consumerProps())
 	return nil
 }

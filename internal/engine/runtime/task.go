@@ -35,7 +35,8 @@ type Task struct {
 	// they do. It is tried again at errorTopicRetry.
 	errorTopicRefused error
 	errorTopicRetry   time.Time
-	// memoryReleased ends the warning that the connector has reached its memory limit; nil if it has not.
+	// memoryReached is the kind of the warning about the memory limit that is reached, "" if none is; memoryReleased ends it.
+	memoryReached  string
 	memoryReleased func()
 }
 

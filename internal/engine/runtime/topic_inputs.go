@@ -122,7 +122,8 @@ func (r *sourceRun) newTopicInputs(cluster *kafka.Cluster) *topicInputs {
 		return nil
 	}
 	ti.fetcher = cluster.NewOrderedFetcher(kafka.FetcherOptions{
-		Isolation: kafka.ReadCommitted, PartitionBytes: sideFetchBytes, Warnings: r.t.o.warnings, OnResponse: r.t.waker.wake,
+		MemoryLimit: r.t.fetchMemory(),
+		Isolation:   kafka.ReadCommitted, PartitionBytes: sideFetchBytes, Warnings: r.t.o.warnings, OnResponse: r.t.waker.wake,
 	})
 	return ti
 }

@@ -4,7 +4,6 @@ package runtime
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -31,6 +30,7 @@ type failure struct {
 // step is one transform of the chain, with its predicate.
 type step struct {
 	alias, class, stateName string
+	index                   int  // in the chain
 	allowEmpty              bool // may start without state although there are offsets
 	transform               connect.Transform
 	timed                   connect.Timed // nil if it sets no timers
@@ -72,6 +72,9 @@ type chain struct {
 	partition int32 // task partition whose state the steps of the stage use
 	source    int32 // Source of the current record
 
+	running int  // the step that is running; len(steps) for the output
+	testing bool // its predicate is
+
 	timing  bool          // whether calls are timed: for the first record of a batch, but once in a millisecond at most
 	timedAt int64         // the read time of the batch for which that was decided last
 	later   time.Duration // what later steps have taken during the current call
@@ -89,7 +92,10 @@ func (c *chain) begin(p *pipeline) {
 	for i := range c.steps {
 		s := &c.steps[i]
 		s.ctx.ReportDropped = func(n int, why *connect.DropReason) { c.dropped = append(c.dropped, droppedRecords{i, n, why}) }
-		s.emit = func(r *connect.Record) { c.pass(i+1, r) }
+		s.emit = func(r *connect.Record) {
+			c.pass(i+1, r)
+			c.running = i
+		}
 		if s.repartition != nil {
 			s.emit = func(r *connect.Record) { c.passOn(i, r) }
 		}
@@ -142,7 +148,7 @@ func (c *chain) attach(t *state.Tables) {
 
 // add appends a step.
 func (c *chain) add(s step) {
-	s.stateful = -1
+	s.index, s.stateful = len(c.steps), -1
 	if st, ok := s.transform.(connect.Stateful); ok {
 		s.spec, s.stateful = st.StateSpec(), len(c.stateSteps())
 	}
@@ -226,17 +232,12 @@ type entry struct {
 
 // run passes one record through the steps from its entry on. They may change r. After a failure the
 // caller has to roll back outputs and state.
-func (c *chain) run(at entry, r *connect.Record) (f *failure) {
+func (c *chain) run(at entry, r *connect.Record) *failure {
+	c.running = at.step
 	if stage := c.stageOf(at.step); r.TaskPartition != c.partition || stage != c.stage {
 		c.usePartition(stage, r.TaskPartition)
 	}
 	c.source, c.failed, c.later = r.Source, nil, 0
-	defer func() {
-		c.timing = false
-		if x := recover(); x != nil {
-			f = &failure{stage: connect.StageTransformation, err: fmt.Errorf("panic in a transform: %v", x)}
-		}
-	}()
 	if c.trace != nil {
 		c.trace.Enter()
 	}
@@ -278,17 +279,12 @@ func (c *chain) waits(stage int, partition int32) bool {
 
 // timers calls fn for the timed steps of a stage with their state in a task partition, whose timers
 // may fire.
-func (c *chain) timers(stage int, partition int32, fn func(s *step, t *state.Table)) (f *failure) {
+func (c *chain) timers(stage int, partition int32, fn func(s *step, t *state.Table)) *failure {
 	c.usePartition(stage, partition)
 	c.failed = nil
-	defer func() {
-		if x := recover(); x != nil {
-			f = &failure{stage: connect.StageTransformation, err: fmt.Errorf("panic in a timer: %v", x)}
-		}
-	}()
 	for i := range c.steps {
 		if s := &c.steps[i]; s.timed != nil && s.stage == stage {
-			fn(s, s.tables[partition])
+			c.guarded(i, func() { fn(s, s.tables[partition]) })
 		}
 	}
 	return c.failed
@@ -302,7 +298,7 @@ func (c *chain) pass(i int, r *connect.Record) {
 	if c.trace != nil {
 		c.trace.Reach(i, r)
 	}
-	if i == len(c.steps) {
+	if c.running = i; i == len(c.steps) {
 		r.Source, r.TaskPartition = c.source, c.partition
 		c.deliver(r)
 		c.blame(r)
@@ -310,7 +306,9 @@ func (c *chain) pass(i int, r *connect.Record) {
 	}
 	s := &c.steps[i]
 	if s.predicate != nil {
+		c.testing = true
 		holds, err := s.predicate.Test(&s.ctx, r)
+		c.testing = false
 		if err != nil {
 			c.fail(s.predicateClass, err)
 			c.blame(r)
@@ -373,9 +371,11 @@ func (c *chain) fire(i int, at int64, key []byte) {
 // runTimer calls fn, which handles a timer. If fn fails, its changes are rolled back, and ok is false.
 func (c *chain) runTimer(s *step, at int64, key []byte, fn func() error) (ok bool) {
 	before := c.pipeline.savepoint()
-	if err := fn(); err != nil {
-		c.fail(s.class, err)
-	}
+	c.guarded(s.index, func() {
+		if err := fn(); err != nil {
+			c.fail(s.class, err)
+		}
+	})
 	if c.failed == nil || c.failed.released != nil { // an output has failed, and passTimer has handled it
 		return true
 	}
@@ -394,7 +394,7 @@ func (c *chain) passTimer(i int, r *connect.Record) {
 	if c.trace != nil {
 		defer c.trace.Timer(i - 1)()
 	}
-	c.pass(i, r)
+	c.guarded(i, func() { c.pass(i, r) })
 	if c.failed != nil {
 		failed := released // only this copy is allocated
 		c.recoverTimer(before, &failed)

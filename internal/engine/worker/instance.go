@@ -173,11 +173,30 @@ func (c *connector) taskConfigs() ([]map[string]string, error) {
 	if len(tasks) > most && framework.Bool("tasks.max.enforce") {
 		return nil, fmt.Errorf("the connector %s has generated %d tasks, which is greater than %d, the maximum number of tasks it is configured to create", c.name, len(tasks), most)
 	}
+	if err := checkTaskConfigs(tasks); err != nil {
+		return nil, err
+	}
 	for i := range tasks {
 		tasks[i] = c.w.o.Providers.Unresolve(tasks[i], c.config, c.resolved)
 		tasks[i]["task.class"] = c.w.taskClass(c.config["connector.class"])
 	}
 	return tasks, nil
+}
+
+// maxTaskConfigBytes limits the configurations of all tasks of a connector, which every worker of the group keeps in memory.
+const maxTaskConfigBytes = 64 << 20
+
+func checkTaskConfigs(tasks []map[string]string) error {
+	size := 0
+	for _, task := range tasks {
+		for key, value := range task {
+			size += len(key) + len(value) + 64
+		}
+	}
+	if size > maxTaskConfigBytes {
+		return fmt.Errorf("the configurations of %d tasks take more than %d MiB: lower tasks.max, or shorten the settings", len(tasks), maxTaskConfigBytes>>20)
+	}
+	return nil
 }
 
 func equalTasks(a, b []map[string]string) bool {

@@ -322,6 +322,19 @@ func TestTasksMaxIsEnforced(t *testing.T) {
 	eventuallyStates(t, w, "d", "RUNNING 0:RUNNING 1:RUNNING 2:RUNNING")
 }
 
+func TestTasksMaxIsLimited(t *testing.T) {
+	w := newSetting(t).start(t)
+	config := source("name", "c", "tasks.max", "2147483647", "restart.max.attempts", "0")
+	if _, err := w.Create(testkit.Deadline(t), "c", config, ""); err == nil || !strings.Contains(err.Error(), "no more than 1000") {
+		t.Fatalf("Create returns %v", err)
+	}
+	testkit.Must(t, w.config.PutConnector(testkit.Deadline(t), "c", config, topics.Started)) // as an earlier version has
+	eventuallyStates(t, w, "c", "FAILED")
+	if st, _ := w.Status("c"); !strings.Contains(st.Connector.Trace, "no more than 1000") {
+		t.Errorf("the trace is %s", st.Connector.Trace)
+	}
+}
+
 func TestConnectorsSurviveAWorkerRestart(t *testing.T) {
 	s := newSetting(t)
 	w, err := Start(testkit.Deadline(t), s.o)

@@ -253,7 +253,7 @@ func (w *Worker) fenceSinks(ctx context.Context, s topics.ConnectorState) error 
 	if err != nil {
 		n = 1 // the default
 	}
-	s.FencingCount = n
+	s.FencingCount = min(n, runtime.MaxTasks)
 	return w.fenceTasks(ctx, s.Config["name"], s)
 }
 
