@@ -4,6 +4,8 @@ package runtime
 
 import (
 	"context"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,5 +50,33 @@ func TestDelayedPutIsAWarning(t *testing.T) {
 		if err := <-done; err != nil || len(o.warnings.List()) > 0 {
 			t.Errorf("Put returned %v, the warnings are %+v", err, o.warnings.List())
 		}
+	})
+}
+
+// fullSink has no space on its disk.
+type fullSink struct{ slowSink }
+
+func (fullSink) Put(context.Context, *connect.Batch) error { return connect.Retriable(syscall.ENOSPC) }
+
+// While a sink returns the cause, no warning guesses at it.
+func TestFailingPutIsNotADelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		task := &Task{}
+		task.o.setDefaults()
+		p := &pipeline{t: task, tx: &transaction{}, m: &metrics.Task{}, warnings: task.o.warnings}
+		out := &sinkOutput{t: task, p: p, task: fullSink{}, group: fullSink{}}
+		if f := out.write(&connect.Record{}); f != nil {
+			t.Fatal(f.err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- out.put(ctx) }()
+		<-time.After(2 * delayedAfter) // on the clock of the bubble
+		synctest.Wait()
+		if got := task.o.warnings.List(); len(got) != 1 || !strings.Contains(got[0].Message, syscall.ENOSPC.Error()) {
+			t.Errorf("the warnings are %+v", got)
+		}
+		cancel()
+		<-done
 	})
 }

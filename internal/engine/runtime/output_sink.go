@@ -58,17 +58,12 @@ func (o *sinkOutput) put(ctx context.Context) error {
 	}
 	before := tx.mark()
 	defer o.p.outageOver()
-	defer o.t.warnDelayed(warnPutDelayed, o.t.o.Connector, delayedAfter, func() string {
-		return "The sink has been writing one batch for " + delayedAfter.String() + ", and records are waiting: its target is slow, unavailable, or has no reader."
-	})()
 	for n := 1; ; n++ {
 		if err := o.group.mayWrite(ctx); err != nil {
 			return err
 		}
 		start := o.t.o.Now()
-		o.putting = true
-		err := o.task.Put(ctx, &tx.put)
-		o.putting = false
+		err := o.putOnce(ctx)
 		metrics.Observe(&m.Puts, &m.PutNanos, &m.PutMaxNanos, int64(o.t.o.Now().Sub(start)))
 		if err == nil {
 			o.p.accepted = true
@@ -85,6 +80,16 @@ func (o *sinkOutput) put(ctx context.Context) error {
 			return errRejoin // the records are read again from the committed offset
 		}
 	}
+}
+
+// putOnce calls Put. The warning about a delay only guesses at the cause, so it ends when Put returns one, such as a full disk.
+func (o *sinkOutput) putOnce(ctx context.Context) error {
+	defer o.t.warnDelayed(warnPutDelayed, o.t.o.Connector, delayedAfter, func() string {
+		return "The sink has been writing one batch for " + delayedAfter.String() + ", and records are waiting: its target is slow, unavailable, or has no reader."
+	})()
+	o.putting = true
+	defer func() { o.putting = false }()
+	return o.task.Put(ctx, &o.p.tx.put)
 }
 
 // report implements SinkTaskContext.Report.
