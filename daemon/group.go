@@ -25,13 +25,17 @@ var converterSettings = []string{
 func (d *daemon) membership(plugins *connect.Plugins) (worker.Membership, error) {
 	s := d.settings
 	instance, err := d.dir.instance()
-	return worker.Membership{
-		Instance: instance, Renew: d.dir.renewInstance, Process: d.server.Process(), Probe: d.server.Probe,
+	m := worker.Membership{
+		Instance: instance, Renew: d.dir.renewInstance, Process: d.server.Process(),
 		URL: d.advertised().scheme + d.workerID() + "/", Labels: s.List(config.WorkerLabels), Machine: machine(),
 		Required: d.requiredSettings(), Expected: expectedSettings(s, plugins), Previous: s.List(config.PreviousTopics),
 		Session: s.Millis("session.timeout.ms"), Rebalance: s.Millis("rebalance.timeout.ms"), Heartbeat: s.Millis("heartbeat.interval.ms"),
 		ReturnDelay: s.Millis("scheduled.rebalance.max.delay.ms"),
-	}, err
+	}
+	if d.broker == nil { // otherwise a copy of data.dir, such as a restored backup, is a cluster of its own
+		m.Probe = d.server.Probe
+	}
+	return m, err
 }
 
 // requiredSettings returns what has to be the same on all workers of a group, apart from the internal topics.

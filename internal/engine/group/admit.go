@@ -99,7 +99,7 @@ func (g *Group) claims(ctx context.Context) []*claim {
 			return nil // the join reports it
 		}
 		hidden := func(m kafka.GroupMember) bool { return m.Instance == g.o.Self.Instance && len(m.Metadata) == 0 }
-		if slices.ContainsFunc(members, hidden) && backoff.Wait(patience, describeInterval) {
+		if g.o.Probe != nil && slices.ContainsFunc(members, hidden) && backoff.Wait(patience, describeInterval) {
 			continue
 		}
 		var claims []*claim

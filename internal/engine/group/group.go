@@ -239,6 +239,8 @@ func (g *Group) next(ctx context.Context) (*kafka.Generation, error) {
 				g.warnDifferences(a.Workers)
 				if a.Leader == self.ID {
 					g.keepRecord(ctx, generation, a.Workers)
+				} else {
+					g.o.Warnings.Clear(warnNotRecorded, g.o.Group)
 				}
 				return generation, nil
 			}
