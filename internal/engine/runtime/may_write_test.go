@@ -63,10 +63,12 @@ func TestSinkThatWasRemovedStopsWriting(t *testing.T) {
 	h.produce(in, 0, "old")
 	old := h.run()
 	<-held
-	silent := time.After(3 * time.Second) // half a session without a heartbeat
 	_, members, err := h.cluster.GroupMembers(t.Context(), "connect-"+h.name)
 	testkit.Must(t, err)
-	testkit.Must(t, h.cluster.RemoveMember(t.Context(), "connect-"+h.name, members[0].Instance))
+	for _, m := range members {
+		testkit.Must(t, h.cluster.RemoveMember(t.Context(), "connect-"+h.name, m.Instance))
+	}
+	silent := time.After(3 * time.Second) // half a session without a successful heartbeat
 	h.crash = nil
 	delete(h.config, "consumer.override.group.instance.id")
 	h.produce(in, 0, "new")
