@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"net/http"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -141,6 +143,38 @@ func TestPublicationsOfOthersAreNotDropped(t *testing.T) {
 	s.pg.Do("SELECT pg_create_logical_replication_slot('" + s.pg.Slot + "_stranger', 'pgoutput')")
 	s.want(3, "connectd delete shop --drop", "dropped the replication slot", "other replication slots may read it: "+s.pg.Slot+"_stranger")
 	s.onServer("1 slots, 2 publications")
+}
+
+func TestEachWorkerOfAGroupKnowsTheResources(t *testing.T) {
+	t.Parallel()
+	pg := harness.SharedPostgres(t)
+	pg.Do("CREATE TABLE a (id int PRIMARY KEY)")
+	_, broker := sharing(t)
+	all := workers(t, broker, 2)
+	for _, d := range all {
+		d.Start()
+	}
+	config := pg.Source(all[0].Name("shop"))
+	all[0].Create("shop", config)
+	pg.WaitWalsender(0)
+	for _, d := range all {
+		if got := d.Must(400, "PUT", "/connectors/copy/config", config); !strings.Contains(got, "Connector shop uses the replication slot") {
+			t.Errorf("the answer is %s", got)
+		}
+	}
+	resp, err := http.DefaultClient.Do(&http.Request{Method: "DELETE", URL: &url.URL{Scheme: "http", Host: strings.TrimPrefix(all[1].REST, "http://"), Path: "/connectors/shop"}})
+	testkit.Must(t, err)
+	testkit.Must(t, resp.Body.Close())
+	if notice := resp.Header.Get("Connectd-Notice"); resp.StatusCode != 204 || !strings.Contains(notice, "/connectd/v1/leftovers/shop/drop") {
+		t.Errorf("DELETE answers %d with the notice %q", resp.StatusCode, notice)
+	}
+	for _, d := range all {
+		newCommandLine(t, d).want(0, "connectd doctor", "has left the replication slot")
+	}
+	newCommandLine(t, all[1]).want(0, "connectd leftovers drop shop", "dropped the replication slot")
+	for _, d := range all {
+		newCommandLine(t, d).want(0, "connectd leftovers list", "No connector has left anything")
+	}
 }
 
 func TestOnlyUnusedTopicsAreDeleted(t *testing.T) {

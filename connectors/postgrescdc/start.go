@@ -63,14 +63,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 		return t.notifySkipped(start), nil
 	}
 	was := stored.Timeline
-	err = repairOffset(ctx, t.s, repl, stored)
-	if err == nil {
-		err = t.gap
-	}
-	if server.IsGap(err) { // a new snapshot, and the advice to take one, would harm another user of the slot
-		err = cmp.Or(resources.CheckSlotFree(ctx, t.s, conn.PgConn(), t.identity), err)
-	}
-	if err != nil {
+	if err = t.checkOffset(ctx, conn.PgConn(), repl, stored); err != nil {
 		if err = t.confirmGap(ctx, err); !server.IsGap(err) || !t.wantsData(true) {
 			return nil, err
 		}
@@ -92,6 +85,16 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	}
 	stored.Incremental = stored.Incremental.Resume(nil)
 	return t.notifySkipped(&startPoint{offset: *stored}), nil
+}
+
+// checkOffset returns why the stream cannot continue from the stored offset. A gap is not reported while somebody else uses
+// the slot: a new snapshot, and the advice to take one, would harm that consumer.
+func (t *task) checkOffset(ctx context.Context, conn, repl *pgconn.PgConn, stored *offset.Offset) error {
+	err := cmp.Or(repairOffset(ctx, t.s, repl, stored), t.gap)
+	if server.IsGap(err) {
+		return cmp.Or(resources.CheckSlotFree(ctx, t.s, conn, t.identity), err)
+	}
+	return err
 }
 
 // wantsData reports whether a snapshot is taken if there is no offset or, with lost, if the

@@ -101,6 +101,9 @@ func (w *Worker) examine(ctx context.Context, s *systems, l topics.Leftover) *fi
 	if f.adopted = len(s.same(ctx, c, all)) > 0; f.adopted {
 		return f
 	}
+	doubt := slices.IndexFunc(all, func(o claim) bool {
+		return o.title() == c.title() && o.plugin.Identify != nil && s.identity(ctx, o) == ""
+	})
 	for _, other := range w.config.Leftovers() { // a connector that can be created again needs all of its resources
 		its := w.claimsOf(other.Connector, other.Config)
 		needs := other.Connector != l.Connector && slices.ContainsFunc(its, func(o claim) bool { return o.title() == c.title() })
@@ -116,6 +119,9 @@ func (w *Worker) examine(ctx context.Context, s *systems, l topics.Leftover) *fi
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	f.state, f.err = c.plugin.Inspect(ctx, c.config, c.Resource, f.known)
+	if doubt >= 0 {
+		f.state.Needed = "connector " + all[doubt].connector + " cannot reach its system, and may use it under another address"
+	}
 	return f
 }
 

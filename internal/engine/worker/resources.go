@@ -202,7 +202,7 @@ func (s *systems) conflict(ctx context.Context, c claim, all []claim) (Conflict,
 
 func (c claim) conflictWith(user, why string, refused bool) Conflict {
 	fix := fmt.Sprintf("Set another %q", c.Key)
-	if c.plugin.Suggest != nil {
+	if c.plugin.Suggest != nil && c.connector != "" {
 		if own := c.plugin.Suggest(c.connector)[c.Key]; own != "" && own != c.Name {
 			fix += ", such as " + own
 		}

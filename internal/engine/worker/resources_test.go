@@ -168,3 +168,14 @@ func TestDroppingResetsOnlyOffsetsThatNeedTheResource(t *testing.T) {
 	testkit.Must(t, w.Delete(ctx, "c"))
 	drop("a/3", 0)
 }
+
+func TestResourceThatAnUnreachableConnectorMayUseIsNotDropped(t *testing.T) {
+	s, _ := withResources(t)
+	w, ctx := s.start(t), testkit.Deadline(t)
+	create(t, w, "old", source("file", "a/x"))
+	create(t, w, "new", source("file", "down/x"))
+	testkit.Must(t, w.Delete(ctx, "old"))
+	if done, err := w.DropLeftovers(ctx, "old"); err != nil || len(done.Left) != 1 || !strings.Contains(done.Left[0].Obstacle, "connector new") {
+		t.Errorf("got %+v, %v", done, err)
+	}
+}
