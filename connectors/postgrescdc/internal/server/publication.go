@@ -82,7 +82,7 @@ func createPublication(ctx context.Context, s *settings.Settings, conn *pgconn.P
 		sql += " FOR ALL TABLES"
 	}
 	sql += PublicationOptions(s, Major(conn), generated)
-	if err := Run(ctx, conn, sql+"; "+createdSQL(s.Publication.Name)); err != nil { // one transaction
+	if err := Run(ctx, conn, sql+"; "+CreatedSQL(s.Publication.Name)); err != nil { // one transaction
 		return fmt.Errorf("create publication with %q: %w", sql, err)
 	}
 	log.Info("publication created", "publication", s.Publication.Name, "mode", s.Publication.Autocreate)

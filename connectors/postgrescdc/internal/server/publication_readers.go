@@ -31,8 +31,8 @@ func ManageSQL(name string) string {
 // CreatedComment is the comment on publications that a connector has created, the only ones that may be dropped with it.
 const CreatedComment = managedComment + " created by a connector; connectors may alter this publication"
 
-// createdSQL returns the statement that marks a new publication.
-func createdSQL(name string) string {
+// CreatedSQL returns the statement that marks a new publication.
+func CreatedSQL(name string) string {
 	return "COMMENT ON PUBLICATION " + settings.QuoteIdent(name) + " IS " + settings.QuoteLiteral(CreatedComment)
 }
 
