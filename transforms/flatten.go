@@ -18,7 +18,7 @@ func flattenPlugins() []connect.TransformPlugin {
 			connect.StringKey("delimiter", ".", "Delimiter between the names of two levels."),
 		),
 	}, func(t connect.TransformContext, p side) (connect.Transform, error) {
-		return &flatten{side: p, delimiter: t.Config.String("delimiter")}, nil
+		return &flatten{side: p, delimiter: t.Config.String("delimiter"), names: map[string]int{}}, nil
 	})
 }
 
@@ -28,7 +28,8 @@ type flatten struct {
 	delimiter string
 	known     schemaCache[*flatPlan]
 	prefix    []byte
-	budget    budget.Budget // of the current plan, whose names grow with each level
+	names     map[string]int // the positions of the flat names of the current map, if they may clash
+	budget    budget.Budget  // of the current plan, whose names grow with each level
 }
 
 // flatPlan is the flat schema of a nested one.
@@ -52,6 +53,9 @@ type flatField struct {
 
 const flattenPurpose = "flattening"
 
+// keptNames is the size up to which the index of names is reused.
+const keptNames = 1024
+
 // Apply flattens the key or value, unless it is null. Arrays are not changed. Maps within structs
 // are an error.
 func (f *flatten) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
@@ -64,6 +68,10 @@ func (f *flatten) Apply(c *connect.Context, r *connect.Record, emit connect.Emit
 			return err
 		}
 		f.prefix = f.prefix[:0]
+		if len(f.names) > keptNames {
+			f.names = map[string]int{}
+		}
+		clear(f.names)
 		flat, err := f.entries(c.Arena, c.Arena.Entries(countLeaves(m))[:0], m, f.mayClash(m))
 		if err != nil {
 			return err
@@ -138,8 +146,11 @@ func (f *flatten) entries(a *connect.Arena, out, m []connect.MapEntry, clash boo
 			name = a.CopyString(f.prefix)
 		}
 		if clash {
-			out = putMember(out, name.Str(), e.Value)
-			continue
+			if at, known := f.names[name.Str()]; known {
+				out[at].Value = e.Value
+				continue
+			}
+			f.names[name.Str()] = len(out)
 		}
 		out = append(out, connect.MapEntry{Key: name, Value: e.Value})
 	}

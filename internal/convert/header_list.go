@@ -2,7 +2,11 @@
 
 package convert
 
-import "github.com/connectd/connectd/connect"
+import (
+	"slices"
+
+	"github.com/connectd/connectd/connect"
+)
 
 // list parses the elements of a list after its opening bracket.
 func (p *headerParser) list() (typed, error) {
@@ -33,11 +37,11 @@ func (p *headerParser) list() (typed, error) {
 
 // mapping parses the entries of a map after its opening brace.
 func (p *headerParser) mapping() (typed, error) {
-	var entries []connect.MapEntry
+	var entries entryList
 	var keys, values merger
 	for p.more() {
 		if p.accept("}") {
-			return mapOf(&keys, &values, entries)
+			return mapOf(&keys, &values, entries.all)
 		}
 		if p.accept(",") {
 			return typed{}, errNotComposite
@@ -53,7 +57,7 @@ func (p *headerParser) mapping() (typed, error) {
 		if err != nil {
 			return typed{}, err
 		}
-		entries = putEntry(entries, k.value, v.value)
+		entries.put(k.value, v.value)
 		p.accept(",")
 		keys.add(k)
 		values.add(v)
@@ -61,14 +65,39 @@ func (p *headerParser) mapping() (typed, error) {
 	return typed{}, errNotComposite
 }
 
-func putEntry(entries []connect.MapEntry, k, v connect.Value) []connect.MapEntry {
-	for i := range entries {
-		if connect.Equal(entries[i].Key, k) {
-			entries[i].Value = v
-			return entries
+// entryList collects the entries of a map. A repeated key keeps its first position and gets the last value.
+type entryList struct {
+	all []connect.MapEntry
+	// index has the positions of the keys by their kind and text, once there are many.
+	index map[string]int
+}
+
+func (l *entryList) put(k, v connect.Value) {
+	if at := l.find(k); at >= 0 {
+		l.all[at].Value = v
+		return
+	}
+	l.all = append(l.all, connect.MapEntry{Key: k, Value: v})
+}
+
+// find returns the position of a key, or -1 if it is to be appended.
+func (l *entryList) find(k connect.Value) int {
+	if len(l.all) < manyMembers {
+		return slices.IndexFunc(l.all, func(e connect.MapEntry) bool { return connect.Equal(e.Key, k) })
+	}
+	text := func(k connect.Value) string { return string(AppendJSON([]byte{byte(k.Kind())}, k)) }
+	if l.index == nil {
+		l.index = map[string]int{}
+		for i, e := range l.all {
+			l.index[text(e.Key)] = i
 		}
 	}
-	return append(entries, connect.MapEntry{Key: k, Value: v})
+	key := text(k)
+	if at, known := l.index[key]; known && connect.Equal(l.all[at].Key, k) {
+		return at
+	}
+	l.index[key] = len(l.all)
+	return -1
 }
 
 // merger determines the common type of the elements of a list: their own, or the widest number
@@ -130,7 +159,7 @@ func mapOf(keys, values *merger, entries []connect.MapEntry) (typed, error) {
 	if keys.common == nil {
 		return typed{value: connect.Map(entries)}, nil
 	}
-	var out []connect.MapEntry
+	var out entryList
 	for _, e := range entries {
 		k, err := align(keys.common, e.Key)
 		if err != nil {
@@ -142,13 +171,13 @@ func mapOf(keys, values *merger, entries []connect.MapEntry) (typed, error) {
 				return typed{}, err
 			}
 		}
-		out = putEntry(out, k, v)
+		out.put(k, v)
 	}
 	if values.common == nil {
-		return typed{value: connect.Map(out)}, nil
+		return typed{value: connect.Map(out.all)}, nil
 	}
 	s, err := connect.NewMap(keys.common, values.common).Build()
-	return typed{s, connect.Map(out)}, err
+	return typed{s, connect.Map(out.all)}, err
 }
 
 // align converts a number to the common type.

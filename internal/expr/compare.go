@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
@@ -59,14 +60,29 @@ func isMap(v connect.Value) bool {
 	return v.Kind() == connect.KindMap || v.Kind() == connect.KindStruct
 }
 
+// fewMembers is the number of members that are searched without an index.
+const fewMembers = 32
+
 func equalMaps(a, b connect.Value) bool {
 	n := itemCount(a)
 	if n != itemCount(b) {
 		return false
 	}
+	var index map[string]connect.Value // so that large maps do not take quadratic time
+	if n > fewMembers && b.Kind() == connect.KindMap {
+		index = make(map[string]connect.Value, n)
+		for _, e := range slices.Backward(b.Map()) {
+			if hasBytes(e.Key) {
+				index[string(e.Key.Bytes())] = e.Value
+			}
+		}
+	}
 	for i := range n {
 		k, v := entryOf(a, i)
-		w, found := lookUp(b, k)
+		w, found := index[string(k.Bytes())]
+		if index == nil || !hasBytes(k) {
+			w, found = lookUp(b, k)
+		}
 		if !found || !equal(v, w) {
 			return false
 		}

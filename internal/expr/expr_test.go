@@ -4,11 +4,14 @@ package expr
 
 import (
 	"errors"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 	exprlang "github.com/expr-lang/expr"
 )
 
@@ -402,6 +405,7 @@ func FuzzCompile(f *testing.F) {
 	}
 	e := testEnv(f)
 	f.Fuzz(func(t *testing.T, source string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		p, err := Compile(source)
 		if err != nil {
 			return
@@ -470,4 +474,19 @@ func TestBytesEqualTheirText(t *testing.T) {
 			t.Errorf("%s is %v, %v; want %t", source, v, err, want)
 		}
 	}
+}
+
+func TestLargeMapsAreComparedInLinearTime(t *testing.T) {
+	entries := make([]connect.MapEntry, 100_000)
+	for i := range entries {
+		entries[i] = connect.MapEntry{Key: connect.String(strconv.Itoa(i)), Value: connect.Int64(int64(i))}
+	}
+	reversed := slices.Clone(entries)
+	slices.Reverse(reversed)
+	testkit.BoundedWork(t, func() {
+		same := equal(connect.Map(entries), connect.Map(reversed))
+		if reversed[0].Value = connect.Null(); !same || equal(connect.Map(entries), connect.Map(reversed)) {
+			t.Error("the order of members counts, or their values do not")
+		}
+	})
 }
