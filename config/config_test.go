@@ -15,6 +15,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -53,6 +54,7 @@ func TestParseProperties(t *testing.T) {
 func FuzzParseProperties(f *testing.F) {
 	f.Add("a=b\\\n c\n#x\n\\u0041:1")
 	f.Fuzz(func(t *testing.T, in string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		if _, err := ParseProperties(in); err != nil && !strings.Contains(err.Error(), "line ") {
 			t.Errorf("error without a line: %v", err)
 		}

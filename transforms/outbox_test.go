@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 var (
@@ -268,6 +269,7 @@ func FuzzOutboxJSON(f *testing.F) {
 		f.Add(seed, false)
 	}
 	f.Fuzz(func(t *testing.T, text string, keep bool) {
+		defer testkit.Bounded(t, testkit.Small)()
 		j := &outboxJSON{name: "payload", nulls: keep, empty: keep, shapes: map[string]*connect.Schema{}}
 		var a connect.Arena
 		for range 2 {

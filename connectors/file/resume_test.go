@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // kafkaConnectOffset returns an offset as Kafka Connect's FileStreamSource stores it.
@@ -189,6 +190,7 @@ func FuzzReadOffset(f *testing.F) {
 	f.Add("f", int64(3), int64(3), "1-2-3-4@3")
 	f.Add("", int64(-1), int64(9), "@")
 	f.Fuzz(func(t *testing.T, path string, position, bytes int64, id string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		p := connect.Position{Partition: partitionOf(path), Offset: connect.Map([]connect.MapEntry{
 			{Key: connect.String(positionField), Value: connect.Int64(position)},
 			{Key: connect.String(bytesField), Value: connect.Int64(bytes)},
@@ -206,6 +208,7 @@ func FuzzReadOffset(f *testing.F) {
 func FuzzLines(f *testing.F) {
 	f.Add([]byte("a\r\nb\rc\n\n\xff\r"), 3)
 	f.Fuzz(func(t *testing.T, data []byte, cut int) {
+		defer testkit.Bounded(t, testkit.Small)()
 		if len(data) == 0 {
 			return
 		}

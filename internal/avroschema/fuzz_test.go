@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // FuzzParse checks that what is read is written as the same schema, in its own form and
@@ -18,6 +19,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(c.Reader)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		s, err := avroschema.Options{LaxDefaults: true}.Parse(text)
 		if err != nil {
 			return
@@ -43,6 +45,7 @@ func FuzzParseJSON(f *testing.F) {
 	f.Add(`{"a":[1,2.50,1e3,null,true,"\u0001é"],"a":{}}`)
 	f.Add(`-0.0`)
 	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		v, err := avroschema.ParseJSON([]byte(text))
 		if err != nil {
 			return

@@ -106,7 +106,7 @@ func (c *conn) serve(ctx context.Context) (err error) {
 	defer func() { // closing the connection is the only answer that all requests of the protocol have
 		if x := recover(); x != nil {
 			c.b.o.Log.Error("request failed with a panic", "panic", x, "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic: %v", x)
+			err = fmt.Errorf("%w: %v", errPanic, x)
 		}
 	}()
 	for {
@@ -324,3 +324,6 @@ func (c *conn) sendParts(q *call, parts net.Buffers, size int) error {
 	_, err := parts.WriteTo(c.nc)
 	return err
 }
+
+// errPanic ends a connection whose request has caused a panic.
+var errPanic = errors.New("panic")

@@ -5,11 +5,14 @@ package broker
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // script is a connection whose client has sent all of its bytes.
@@ -54,11 +57,14 @@ func FuzzConnection(f *testing.F) {
 	f.Add(manyTags)
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, p []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer cancel()
 		s := &script{in: bytes.NewReader(p)}
 		c := newConn(b, &client{nc: s})
-		_ = c.serve(ctx) // malformed requests return errors
+		if err := c.serve(ctx); errors.Is(err, errPanic) { // malformed requests return other errors
+			t.Fatal(err)
+		}
 		checkFrames(t, s.out.Bytes())
 	})
 }
@@ -91,6 +97,7 @@ func FuzzProduce(f *testing.F) {
 		f.Add(v, r.AppendTo(nil))
 	}
 	f.Fuzz(func(t *testing.T, version int16, body []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		a := b.find(0, version)
 		if a == nil {
 			return
@@ -128,5 +135,14 @@ func TestServeEndsWithTheClient(t *testing.T) {
 		if in != "" && err == nil {
 			t.Errorf("%s: no error", name)
 		}
+	}
+}
+
+func TestPanicEndsOnlyItsConnection(t *testing.T) {
+	b, err := Start(context.Background(), Options{Dir: t.TempDir(), Listen: "127.0.0.1:0"})
+	testkit.Must(t, err)
+	defer b.Close()
+	if err := newConn(b, &client{nc: &script{}}).serve(t.Context()); !errors.Is(err, errPanic) { // it has nothing to read from
+		t.Errorf("serve returns %v", err)
 	}
 }

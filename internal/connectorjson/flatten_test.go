@@ -86,6 +86,7 @@ func TestFlattenReportsMistakes(t *testing.T) {
 func FuzzFlatten(f *testing.F) {
 	f.Add(`{"transforms": [{"type": "Map", "value": {"a": [1, null, {"b": true}]}}], "predicates": {"a": {"type": "b"}}}`)
 	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		var members map[string]json.RawMessage
 		if json.Unmarshal([]byte(text), &members) == nil && members != nil {
 			if settings, err := Flatten(members); err == nil && len(settings) < len(members) {

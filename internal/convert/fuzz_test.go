@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 var jsonSeeds = []string{
@@ -26,6 +27,7 @@ func FuzzParseJSON(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		v, err := ParseJSON(new(connect.Arena), data)
 		if err != nil {
 			checkRefusal(t, data, err)
@@ -106,6 +108,7 @@ func FuzzJSONConverter(f *testing.F) {
 	f.Add([]byte(`{"schema":{"type":"map","keys":{"type":"int32"},"values":{"type":"array","items":{"type":"bytes"}}},"payload":[[1,["AA=="]]]}`))
 	f.Add([]byte(`{"schema":{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},"payload":"AA=="}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		j := newJSON(t, nil)
 		s, v, err := j.ToConnect(new(connect.Arena), "t", data)
 		if err != nil {
@@ -127,6 +130,7 @@ func FuzzHeader(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		var c SimpleHeader
 		s, v, err := c.ToConnectHeader(new(connect.Arena), "t", "h", data)
 		if err != nil {

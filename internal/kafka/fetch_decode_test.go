@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // decoded decodes the records of a partition from this offset on.
@@ -60,6 +62,7 @@ func FuzzRecordDecoder(f *testing.F) {
 	f.Add(whole[batchHead:])
 	f.Add([]byte{2, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		d := recordDecoder{b: b}
 		for !d.bad && len(d.b) > 0 {
 			left := len(d.b)

@@ -168,6 +168,7 @@ func FuzzProduceResponse(f *testing.F) {
 	f.Add(answerOf(3, tp, TopicPartition{Topic: "u", Partition: 3}))
 	f.Add([]byte{0x7f, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, body []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		fl := requestOf(tp)
 		if _, err := fl.decodeResponse(body); err == nil && len(body) < 8 {
 			t.Errorf("% x is an answer", body)

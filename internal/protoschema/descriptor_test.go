@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // TestDescriptorsAreConfluents compares with recordings of test/peers/confluent/record.sh.
@@ -45,7 +47,8 @@ func FuzzDeserialize(f *testing.F) {
 	f.Add("QgA=")
 	f.Add("IgJCAA==") // a oneof without a name
 	f.Add("CgdkZWZhdWx0IhUKCE5vU3ludGF4EgkKAWEYASABKAU=")
-	f.Fuzz(func(_ *testing.T, text string) {
+	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		f, err := Deserialize(text)
 		if err != nil {
 			return

@@ -15,6 +15,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "write golden files")
@@ -113,6 +114,7 @@ func FuzzRead(f *testing.F) {
 		f.Add(Append(nil, v))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		var a connect.Arena
 		v, rest, err := Read(&a, b)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "write golden files")
@@ -292,6 +293,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte{version, 0, 1, 2, 0, 0, 0, 0, 6, 2})
 	f.Add([]byte{version, 0, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		c, err := parse(b)
 		if err != nil {
 			return

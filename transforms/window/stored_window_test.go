@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestKeysStandInOrderOfTime(t *testing.T) {
@@ -43,6 +44,7 @@ func FuzzParseEntry(f *testing.F) {
 	f.Add(e.appendTo(nil, "topic"))
 	f.Add([]byte{version, 0, 0, 0, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		var a connect.Arena
 		e := entry{accs: make([]accumulator, 2)}
 		topic, err := e.parse(&a, b)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestInvalidExpressions(t *testing.T) {
@@ -83,6 +85,7 @@ func FuzzPattern(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, list string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		if patterns, err := ParseList(list); err == nil {
 			patterns.Match(list)
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"testing"
 	"unsafe"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // FuzzDecode checks that no input makes the decoder panic, read or point outside of
@@ -18,6 +20,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(msg('I').i32(1).i8('N').i16(1).i8('t').i32(-1)))
 	f.Add([]byte(msg('T').i32(0x40000000).i8(0)))
 	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		data = data[:len(data):len(data)]
 		var d Decoder
 		kind, err := d.Decode(data)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // allPlans are plans of every type and its array, in modes that together reach every decoder.
@@ -83,6 +84,7 @@ func fuzzDecoders(f *testing.F, family string) {
 	plans := familyPlans(f, family)
 	var a connect.Arena
 	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		before := slices.Clone(data)
 		text := memoryOf(func() { decodeAll(t, &a, plans, data, (*ColumnPlan).Text) })
 		if limit := uint64(len(plans)*(1<<16+2000*len(data)) + 8<<20); text > limit {
@@ -201,6 +203,7 @@ func FuzzDefault(f *testing.F) {
 	}
 	plans := allPlans(f)
 	f.Fuzz(func(t *testing.T, expr string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		for _, p := range plans {
 			v, ok := p.Default(expr)
 			if err := connect.Check(p.Schema, v); ok && err != nil {

@@ -2,7 +2,11 @@
 
 package sasl
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
+)
 
 func TestPlain(t *testing.T) {
 	users := NewUsers(map[string]string{"alice": "secret", "empty": ""})
@@ -27,6 +31,7 @@ func FuzzExchange(f *testing.F) {
 	f.Add("", "")
 	users := NewUsers(map[string]string{"alice": "a long password"})
 	f.Fuzz(func(t *testing.T, first, second string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		for _, mechanism := range Mechanisms() {
 			e := users.Begin(mechanism)
 			if _, done, err := e.Step([]byte(first)); done || err != nil {

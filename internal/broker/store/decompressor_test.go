@@ -151,6 +151,7 @@ func FuzzRecordReader(f *testing.F) {
 		f.Add(p[batchHeaderSize:], byte(parseBatch(p).count))
 	}
 	f.Fuzz(func(t *testing.T, records []byte, count byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		if count == 0 || len(records) > 1<<16 {
 			return
 		}

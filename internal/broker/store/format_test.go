@@ -242,6 +242,7 @@ func FuzzEntries(f *testing.F) {
 	f.Add(byte(entryOffsets), []byte{1, 'g', 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Add(byte(entryTopic), make([]byte, 40))
 	f.Fuzz(func(t *testing.T, typ byte, body []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		kind := entryType(typ)
 		if kind < entrySnapshot || kind >= entryTypes || kind == entryAppend && len(body) <= appendPrefix {
 			return
@@ -302,6 +303,7 @@ func FuzzRecords(f *testing.F) {
 		f.Add(batchSpec{codec: codec, recs: []rec{kv("a", "b"), {key: "c"}, kv("d", "e")}}.bytes(), byte(2))
 	}
 	f.Fuzz(func(t *testing.T, p []byte, nth byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		if len(p) < batchHeaderSize || batchSize(p) != len(p) || p[16] != 2 {
 			return
 		}

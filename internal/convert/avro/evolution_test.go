@@ -9,6 +9,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/avroschema"
 	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func recordOf(fields string) string { return `{"type":"record","name":"R","fields":[` + fields + `]}` }
@@ -125,6 +126,7 @@ func FuzzResolve(f *testing.F) {
 		f.Add(around(c.text), none, c.data)
 	}
 	f.Fuzz(func(t *testing.T, writer, reader string, data []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		w, err := schema.Parse(writer)
 		if err != nil {
 			return

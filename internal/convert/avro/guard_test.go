@@ -187,6 +187,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(recorded, []byte{2, 2, 'a', 2, 2, 2, 4, 0})
 	f.Add(`{"type":"record","name":"N","fields":[{"name":"v","type":"int"},{"name":"n","type":["null","N"]}]}`, []byte{2, 2, 4, 0})
 	f.Fuzz(func(t *testing.T, text string, data []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		// The fuzzer itself reports an input that takes ten seconds.
 		a, err := schema.Parse(text)
 		if err != nil {

@@ -433,6 +433,7 @@ func FuzzDecode(f *testing.F) {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		for _, to := range [][2]string{{"POST", "/connectors"}, {"PUT", "/connectors/a/config"}, {"PATCH", "/connectors/a/config"}, {"PATCH", "/connectors/a/offsets"}} {
 			w := ask(server(&herder{}), to[0], to[1], body)
 			if w.Code >= 300 && w.Code != 400 && w.Code != 500 {

@@ -5,6 +5,8 @@ package runtime
 import (
 	"fmt"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestRangeAssignor(t *testing.T) {
@@ -51,6 +53,7 @@ func FuzzAssignment(f *testing.F) {
 	f.Add([]byte{0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 1, 'a', 0x7f, 0xff, 0xff, 0xff})
 	f.Add([]byte{0, 0, 0, 0, 0, 1, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		tps, err := parseAssignment(b)
 		if err == nil && len(tps) > len(b) {
 			t.Errorf("%d partitions of %d bytes", len(tps), len(b))

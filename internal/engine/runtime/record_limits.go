@@ -53,7 +53,7 @@ func (p *pipeline) panicked(x any) *failure {
 	switch {
 	case p.in.decoding != inNothing:
 		f.stage, f.class = p.in.decoding.converter(&p.in.key, &p.in.value, &p.in.header)
-		p.copy = p.batch.Records[p.index]
+		f.decoding, p.copy = true, p.batch.Records[p.index]
 	case c.running >= len(c.steps):
 		f.stage, f.class = p.writer.converting()
 	case c.testing:

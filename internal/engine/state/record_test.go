@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // golden compares a text with a file in testdata. The -update flag writes the file.
@@ -122,6 +124,7 @@ func FuzzDecodeCheckpoint(f *testing.F) {
 	f.Add([]byte{2})
 	f.Add([]byte(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		h, err := decodeCheckpoint(b)
 		if err == nil && !bytes.Equal(h.encode(), b) {
 			t.Fatalf("%x is encoded as %x", b, h.encode())
@@ -137,6 +140,7 @@ func FuzzDecodeOwner(f *testing.F) {
 	f.Add([]byte(`{"format":2}`))
 	f.Add([]byte(`{"format":1,"incarnation":"x"}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		o, err := decodeOwner(b)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat) {
@@ -156,6 +160,7 @@ func FuzzCheckKey(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, key []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		if checkKey(key) == nil && key[0] == tagTimer {
 			decodeTimer(key[1:])
 		}

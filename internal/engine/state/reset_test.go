@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"math"
 	"testing"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // reset writes a reset record in its own transaction.
@@ -150,6 +152,7 @@ func FuzzDecodeReset(f *testing.F) {
 	f.Add(Reset().Value)
 	f.Add([]byte{2})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		n, err := decodeReset(b)
 		if err == nil && (len(b) != resetLen || n == 0 && !bytes.Equal(b[1:], make([]byte, 8))) {
 			t.Fatalf("decodeReset accepts %x", b)

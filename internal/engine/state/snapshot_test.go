@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // snapshotBytes returns a snapshot of several frames.
@@ -223,6 +224,7 @@ func FuzzReadSnapshot(f *testing.F) {
 	f.Add(b.Bytes()[:40])
 	f.Add([]byte(snapshotMagic))
 	f.Fuzz(func(tt *testing.T, b []byte) {
+		defer testkit.Bounded(tt, testkit.Small)()
 		s := newMemoryStore(newHasher(), true)
 		if _, err := readSnapshot(bytes.NewReader(b), s, t.label()); err != nil {
 			return

@@ -9,6 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func parsed(t testing.TB, text string) connect.Value {
@@ -138,6 +139,7 @@ func FuzzOffsetKey(f *testing.F) {
 		f.Add([]byte(key))
 	}
 	f.Fuzz(func(t *testing.T, key []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		k, err := parseOffsetKey(key)
 		if err != nil {
 			return
@@ -161,6 +163,7 @@ func FuzzConfigRecord(f *testing.F) {
 	f.Add("tasks-fencing-a", []byte(`{"task-count":1}`))
 	f.Add("restart-connector-a", []byte(`{"include-tasks":1}`))
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		c := newConfig()
 		c.replayed, c.restart = true, func(Restart) {}
 		for range 2 {
@@ -176,6 +179,7 @@ func FuzzStatusRecord(f *testing.F) {
 	f.Add("status-task-a-0", []byte(`{"state":"FAILED","trace":"t","worker_id":"w","generation":1}`))
 	f.Add("status-topic-t:connector-a", []byte(`{"topic":{"name":"t","connector":"a","task":0,"discoverTimestamp":1}}`))
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		s := newStatus()
 		if _, err := s.consume(key, value, 0); err != nil {
 			return

@@ -111,6 +111,7 @@ func FuzzPlaceholders(f *testing.F) {
 	}
 	p := Providers{"p": func(string, string) (string, bool, error) { return "", false, nil }}
 	f.Fuzz(func(t *testing.T, s string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		if got, err := p.Resolve(map[string]string{"k": s}); err != nil || got["k"] != s {
 			t.Fatalf("%q became %q, %v without a resolvable placeholder", s, got["k"], err)
 		}

@@ -94,7 +94,8 @@ func FuzzStores(f *testing.F) {
 	for _, file := range []string{"key.jks", "trust.jks", "trust-open.p12", "key.p12"} {
 		f.Add(stored(f, file))
 	}
-	f.Fuzz(func(_ *testing.T, data []byte) {
+	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		_, _ = Trusted(data, "")
 		_, _ = KeyPair(data, "", "store-pw")
 	})

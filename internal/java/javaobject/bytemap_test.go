@@ -41,5 +41,8 @@ func FuzzReadByteMap(f *testing.F) {
 	data, err := os.ReadFile("testdata/connect.offsets")
 	testkit.Must(f, err)
 	f.Add(data)
-	f.Fuzz(func(_ *testing.T, data []byte) { _, _ = ReadByteMap(data) })
+	f.Fuzz(func(t *testing.T, data []byte) {
+		defer testkit.Bounded(t, testkit.Small)()
+		_, _ = ReadByteMap(data)
+	})
 }

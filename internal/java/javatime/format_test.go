@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func at(text string) int64 {
@@ -148,6 +150,7 @@ func FuzzAppend(f *testing.F) {
 	f.Add("G y MMM d h:mm:ss.SSS a", int64(-62_200_000_000_000))
 	f.Add("yyyyMMddHHmmssSSS", int64(0))
 	f.Fuzz(func(t *testing.T, pattern string, millis int64) {
+		defer testkit.Bounded(t, testkit.Small)()
 		p, err := Compile(pattern)
 		if err != nil || millis < -60_000_000_000_000 || millis > 250_000_000_000_000 {
 			return

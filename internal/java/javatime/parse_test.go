@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestStrictParse(t *testing.T) {
@@ -95,6 +97,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("EEE, d MMMM yy h:mm aXXX", "Tue, 5 March 24 12:05 AM+01:00")
 	f.Add("''yyyyDDD'o''clock'", "'2024366o'clock")
 	f.Fuzz(func(t *testing.T, pattern, text string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		format, err := CompileStrict(pattern, "UTC")
 		if err != nil {
 			return

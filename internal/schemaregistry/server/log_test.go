@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/internal/schemaregistry/server"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // readLog reads a file of keys and values, separated by tabs; null is a tombstone.
@@ -164,6 +165,7 @@ func FuzzLog(f *testing.F) {
 		f.Add(r.Key, r.Value)
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
+		defer testkit.Bounded(t, testkit.Large)()
 		s := open(t, server.NewMemoryStore(append(readLog(t, "testdata/log/confluent.txt"), server.Record{Key: key, Value: value}, server.Record{Key: key})...))
 		for _, path := range []string{"/schemas?deleted=true", "/config", "/mode", "/contexts"} {
 			if got := ask(s, []string{"GET " + path}); got[0] != "200" {
@@ -178,6 +180,7 @@ func FuzzRegister(f *testing.F) {
 	f.Add(`{"schema":"\"int\""}`)
 	f.Add(`{"schema":"\"F\"","references":[{"name":"F","subject":"f","version":1}],"schemaType":"AVRO","id":-1,"version":0,"metadata":null,"ruleSet":{}}`)
 	f.Fuzz(func(t *testing.T, body string) {
+		defer testkit.Bounded(t, testkit.Large)()
 		s := open(t, server.NewMemoryStore(readLog(t, "testdata/log/confluent.txt")...))
 		for _, path := range []string{"/subjects/new/versions", "/subjects/s", "/compatibility/subjects/s/versions/latest?verbose=true"} {
 			if got := ask(s, []string{"POST " + path, body}); got[0] >= "500" {

@@ -9,6 +9,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestOffsetRoundTrip(t *testing.T) {
@@ -92,6 +93,7 @@ func FuzzOffset(f *testing.F) {
 	f.Add(`{"connectd_end":18446744073709551615,"snapshot":true}`)
 	f.Add(`{"connectd_end":1,"connectd_notifications":"{\"list\":[{\"aggregate\":\"Initial Snapshot\",\"type\":\"COMPLETED\",\"data\":[[\"status\",\"x\"]]}]}"}`)
 	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		v, err := convert.ParseJSON(new(connect.Arena), []byte(text))
 		if err != nil {
 			return

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // FuzzCopyRow parses arbitrary rows of COPY.
@@ -14,6 +15,7 @@ func FuzzCopyRow(f *testing.F) {
 	f.Add("1\tx\\ty\t\\N\t\\\\N")
 	f.Add("\\")
 	f.Fuzz(func(t *testing.T, text string) {
+		defer testkit.Bounded(t, testkit.Small)()
 		w := copyRows{held: []byte(text)}
 		w.split()
 		if want := strings.Count(text, "\t") + 1; len(w.tuple) != want {

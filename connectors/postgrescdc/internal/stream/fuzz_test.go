@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // FuzzWire feeds arbitrary bytes to the reader, in pieces. It must return the CopyData messages
@@ -20,6 +22,7 @@ func FuzzWire(f *testing.F) {
 	f.Add([]byte{'d', 0x3f, 0xff, 0xff, 0xff, 'w'}, byte(2))
 	f.Add([]byte{'E', 0, 0, 0, 3}, byte(1))
 	f.Fuzz(func(t *testing.T, sent []byte, size byte) {
+		defer testkit.Bounded(t, testkit.Small)()
 		in := &slowReader{}
 		for part := range slices.Chunk(sent, int(size)*int(size)+max(1, len(sent)/100)) {
 			in.parts = append(in.parts, part)
