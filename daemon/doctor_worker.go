@@ -24,8 +24,7 @@ func checkWorker(ctx context.Context, w io.Writer, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	c := client.New(url)
-	_ = c.Get(ctx, "/connectd/v1/leftovers", nil) // it brings their warnings up to date; Kafka Connect does not have it
-	health, err := getHealth(ctx, c)
+	health, err := currentHealth(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -79,6 +78,17 @@ type health struct {
 	Message  string            `json:"message"`
 	Warnings []connect.Warning `json:"connectd_warnings"`
 	ready    bool
+}
+
+// currentHealth is getHealth with the warnings about leftovers up to date, as far as Kafka and the databases answer.
+func currentHealth(ctx context.Context, c *client.Client) (health, error) {
+	if h, err := getHealth(ctx, c); err != nil || !h.ready {
+		return h, err
+	}
+	limited, cancel := context.WithTimeout(ctx, checkTimeout/2)
+	defer cancel()
+	_ = c.Get(limited, "/connectd/v1/leftovers", nil) // Kafka Connect does not have it
+	return getHealth(ctx, c)
 }
 
 func getHealth(ctx context.Context, c *client.Client) (health, error) {
