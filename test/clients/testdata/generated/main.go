@@ -138,7 +138,7 @@ func main() {
 	say("config", stored, slices.Sorted(maps.Keys(*stored.JSONDefault)))
 	operate(c, topic)
 	changeOffsets(c)
-	say("delete", must(c.DestroyConnectorWithResponse(ctx, connector, nil)))
+	say("delete", must(c.DestroyConnectorWithResponse(ctx, connector)))
 	say("deleted", must(c.GetConnectorWithResponse(ctx, connector)))
 	health := must(c.HealthCheckWithResponse(ctx))
 	say("health", health, body(health)["status"])
