@@ -256,7 +256,15 @@ func TestTapCommand(t *testing.T) {
 // TestExamplesOfCommands runs the examples in the help of all commands, in their order.
 func TestExamplesOfCommands(t *testing.T) {
 	t.Parallel()
+	databases := map[string]*harness.Postgres{"shop": harness.SharedPostgres(t), "trial": harness.SharedPostgres(t), "moved": harness.SharedPostgres(t)}
 	d := ownCluster(t) // the topics have the names of the examples
+	for name, pg := range databases {
+		pg.Do("CREATE TABLE a (id int PRIMARY KEY)")
+		d.Create(name, pg.Source(name))
+		if pg.WaitWalsender(0); name != "shop" { // these two leave their slots
+			d.Must(204, "DELETE", "/connectors/"+name, nil)
+		}
+	}
 	c := newCommandLine(t, d)
 	writeFile(t, filepath.Join(c.dir, "orders.txt"), "1\n2\n")
 	source := lineSource(filepath.Join(c.dir, "orders.txt"), "orders")

@@ -27,7 +27,7 @@ func newDelete() *cobra.Command {
 			"Some connectors leave resources in other systems, such as a replication slot, which retains WAL. The command shows them, and on\n" +
 			"a terminal offers to drop them. --drop drops them, together with the offsets that depend on them. Otherwise the worker\n" +
 			"remembers them: see connectd leftovers.",
-		example: "  connectd delete orders\n  connectd delete orders --drop --yes",
+		example: "  connectd delete orders\n  connectd delete shop --drop --yes",
 		run: func(ctx context.Context, s *session, names []string) error {
 			offer := isTerminal(s.in) && !cmd.Flags().Changed("yes") && !cmd.Flags().Changed("drop")
 			return each(names, func(name string) error { return s.delete(ctx, name, drop, offer) })

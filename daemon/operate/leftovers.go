@@ -31,7 +31,7 @@ func newLeftovers() *cobra.Command {
 		use: "drop NAME…", short: "Drop what connectors have left", least: 1, most: unlimited,
 		long: "Drops what connectors have left, unless somebody else uses it. If a deleted connector cannot resume without it, its offsets\n" +
 			"and state are reset as well.",
-		example: "  connectd leftovers drop orders",
+		example: "  connectd leftovers drop trial",
 		run: func(ctx context.Context, s *session, names []string) error {
 			return each(names, func(name string) error { return s.dropLeftovers(ctx, name) })
 		},
@@ -42,7 +42,7 @@ func newLeftovers() *cobra.Command {
 	dismiss := command{
 		use: "dismiss NAME…", short: "Forget what connectors have left, without dropping it", least: 1, most: unlimited,
 		long:    "Removes the warning about what connectors have left, and their stored configurations. The resources stay as they are.",
-		example: "  connectd leftovers dismiss orders",
+		example: "  connectd leftovers dismiss moved",
 		run: func(ctx context.Context, s *session, names []string) error {
 			return each(names, func(name string) error {
 				if err := s.Call(ctx, http.MethodDelete, leftoversPath(name), nil, nil); err != nil {
