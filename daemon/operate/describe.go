@@ -115,6 +115,7 @@ func (d *description) text(name string) string {
 		fmt.Fprintf(&out, "\nwarning: %s: %s\n", w.Subject, w.Message)
 	}
 	d.tasks(&out)
+	d.tables(&out)
 	d.steps(&out)
 	if len(d.Offsets) > 0 {
 		out.WriteString("\nOffsets\n")
@@ -232,6 +233,29 @@ func (d *description) tasks(out *strings.Builder) {
 		for _, w := range t.Warnings {
 			fmt.Fprintf(out, "     warning: %s: %s\n", w.Subject, w.Message)
 		}
+	}
+}
+
+// tables lists whether the topic of each captured table is complete.
+func (d *description) tables(out *strings.Builder) {
+	var rows [][]string
+	omitted := 0
+	for _, t := range d.Status.Tasks {
+		omitted += t.TablesOmitted
+		for _, c := range t.Tables {
+			state := strings.ReplaceAll(string(c.Coverage), "_", " ")
+			if len(c.Reasons) > 0 {
+				state += ": " + strings.Join(c.Reasons, ", ")
+			}
+			rows = append(rows, []string{"  " + c.Table, state})
+		}
+	}
+	if len(rows) == 0 {
+		return
+	}
+	_ = writeTable(out, "\nTables", rows) // a strings.Builder does not fail
+	if omitted > 0 {
+		fmt.Fprintf(out, "  and %d more\n", omitted)
 	}
 }
 

@@ -90,9 +90,9 @@ func TestCountersSurviveRestarts(t *testing.T) {
 func TestConnectorMetricsAreExportedWhileTheTaskRuns(t *testing.T) {
 	r := NewRegistry(nil)
 	task := r.Task("orders", 0)
-	task.SetReporter(func() []connect.Metric {
+	task.SetPlugin(reporter(func() []connect.Metric {
 		return []connect.Metric{{Name: "slot_lag_bytes", Help: "Lag.", Value: 42}, {Name: "rows_total", Help: "Rows.", Value: 7}, {Name: "not a name", Value: 1}}
-	})
+	}))
 	w := httptest.NewRecorder()
 	r.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range []string{
@@ -104,16 +104,21 @@ func TestConnectorMetricsAreExportedWhileTheTaskRuns(t *testing.T) {
 		}
 	}
 	// Prometheus collects on goroutines of its own, where a panic would end the process.
-	r.Task("broken", 0).SetReporter(func() []connect.Metric { panic("the plugin has a bug") })
+	r.Task("broken", 0).SetPlugin(reporter(func() []connect.Metric { panic("the plugin has a bug") }))
 	w = httptest.NewRecorder()
 	r.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	if !strings.Contains(w.Body.String(), `slot_lag_bytes{connector="orders",task="0"} 42`) {
 		t.Error("a connector that panics hides the metrics of others")
 	}
-	task.SetReporter(nil)
+	task.SetPlugin(nil)
 	w = httptest.NewRecorder()
 	r.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	if strings.Contains(w.Body.String(), "slot_lag_bytes") || task.Reported() != nil {
 		t.Error("the metrics are still exported after the task has ended")
 	}
 }
+
+// reporter is a task with metrics of its own.
+type reporter func() []connect.Metric
+
+func (r reporter) Metrics() []connect.Metric { return r() }

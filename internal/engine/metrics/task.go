@@ -58,7 +58,8 @@ type Task struct {
 
 	state atomic.Value
 	kind  atomic.Int32
-	own   atomic.Pointer[func() []connect.Metric]
+	// plugin is the connector's task while it runs.
+	plugin atomic.Pointer[any]
 	// errorText is the message of the last record that failed.
 	errorText atomic.Pointer[string]
 
@@ -74,25 +75,27 @@ func (t *Task) SetWarnings(w *connect.Warnings) (previous *connect.Warnings) {
 // Warnings returns the warnings of the task's current attempt; nil if there are none.
 func (t *Task) Warnings() []connect.Warning { return t.warnings.Load().List() }
 
-// SetReporter sets the function that returns the connector's own metrics; nil removes it.
-func (t *Task) SetReporter(f func() []connect.Metric) {
-	if f == nil {
-		t.own.Store(nil)
-		return
-	}
-	t.own.Store(&f)
-}
+// SetPlugin sets the connector's task, which may report metrics and tables of its own; nil removes it.
+func (t *Task) SetPlugin(task any) { t.plugin.Store(&task) }
 
 // Reported returns the connector's own metrics; nil if it has none, the task is not running, or the connector panics.
-func (t *Task) Reported() (out []connect.Metric) {
-	f := t.own.Load()
-	if f == nil {
+func (t *Task) Reported() []connect.Metric { return ask(t, connect.MetricsReporter.Metrics) }
+
+// Tables returns the coverage of the connector's tables; nil as for Reported.
+func (t *Task) Tables() []connect.TableCoverage { return ask(t, connect.CoverageReporter.Tables) }
+
+// ask calls a method of the connector's task, if it has it.
+func ask[Reporter, T any](t *Task, method func(Reporter) []T) (out []T) {
+	task := t.plugin.Load()
+	if task == nil {
 		return nil
 	}
-	_ = connect.Guard(func() error {
-		out = (*f)()
-		return nil
-	})
+	if r, ok := (*task).(Reporter); ok {
+		_ = connect.Guard(func() error {
+			out = method(r)
+			return nil
+		})
+	}
 	return out
 }
 

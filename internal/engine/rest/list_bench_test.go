@@ -100,7 +100,7 @@ func fill(b *testing.B, config, status topics.Options, registry *metrics.Registr
 			id := fmt.Sprintf("%s-%d", name, task)
 			send(config, "task-"+id, object{"properties": idleTasks[task]})
 			send(status, "status-task-"+id, state)
-			registry.Task(name, task).SetReporter(func() []connect.Metric { return idleMetrics })
+			registry.Task(name, task).SetPlugin(reporter(func() []connect.Metric { return idleMetrics }))
 		}
 		send(config, "commit-"+name, object{"tasks": 10})
 		send(config, "tasks-fencing-"+name, object{"task-count": 10})
@@ -195,3 +195,8 @@ func BenchmarkList(b *testing.B) {
 		}
 	}
 }
+
+// reporter is a task with metrics of its own.
+type reporter func() []connect.Metric
+
+func (r reporter) Metrics() []connect.Metric { return r() }

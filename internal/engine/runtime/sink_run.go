@@ -145,7 +145,7 @@ func (r *sinkRun) start(ctx context.Context) error {
 			return fmt.Errorf("start the connector's task: %w", err)
 		}
 		r.out.task = task
-		exposeMetrics(r.m, task)
+		r.m.SetPlugin(task)
 		return nil
 	})
 }
@@ -345,7 +345,7 @@ func (r *sinkRun) close() {
 		r.fetcher.Close()
 	}
 	if r.out != nil && r.out.task != nil {
-		r.m.SetReporter(nil)
+		r.m.SetPlugin(nil)
 		stopTask(r.hard, r.t.o.Log, r.out.task)
 	}
 	if r.restorer != nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -152,7 +151,7 @@ func (r *sourceRun) start(ctx, hard context.Context, hasOffsets bool) error {
 			return fmt.Errorf("start the connector's task: %w", err)
 		}
 		r.task, r.in.source, r.out.c.task = task, task, task
-		exposeMetrics(r.m, task)
+		r.m.SetPlugin(task)
 		r.t.signals.task.Store(&task)
 		return nil
 	})
@@ -224,19 +223,12 @@ func (r *sourceRun) close(hard context.Context) {
 		<-r.out.results
 	}
 	if r.task != nil {
-		r.m.SetReporter(nil)
+		r.m.SetPlugin(nil)
 		r.t.signals.task.Store(nil)
 		stopTask(hard, r.log, r.task)
 	}
 	r.restorer.close(hard)
 	r.topics.close()
-}
-
-// exposeMetrics adds the metrics that a started task reports to those of the engine.
-func exposeMetrics(m *metrics.Task, task any) {
-	if r, ok := task.(connect.MetricsReporter); ok {
-		m.SetReporter(r.Metrics)
-	}
 }
 
 // stopTask stops a connector's task. Neither an error nor a panic keeps the caller from releasing everything else.

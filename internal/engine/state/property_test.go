@@ -14,8 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/connect"
 	"pgregory.net/rapid"
+
+	"github.com/connectd/connectd/connect"
 )
 
 // plain is a model of a table, without layers.

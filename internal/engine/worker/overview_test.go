@@ -26,9 +26,9 @@ func TestOverview(t *testing.T) {
 	eventuallyStates(t, w, "fine", "RUNNING 0:RUNNING")
 	task := registry.Task("fine", 0)
 	task.Polled.Add(5)
-	task.SetReporter(func() []connect.Metric {
+	task.SetPlugin(reporter(func() []connect.Metric {
 		return []connect.Metric{{Name: "records_lag_max", Value: 3}, {Name: "slot_lag_bytes", Value: 99}}
-	})
+	}))
 	history.Sample()
 
 	o := w.Overview(0)
@@ -76,3 +76,8 @@ func TestPipeline(t *testing.T) {
 		t.Errorf("unknown connector: %v", err)
 	}
 }
+
+// reporter is a task with metrics of its own.
+type reporter func() []connect.Metric
+
+func (r reporter) Metrics() []connect.Metric { return r() }

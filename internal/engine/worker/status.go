@@ -66,6 +66,11 @@ type TaskReport struct {
 	// Metrics are values that the connector reports, by name of the metric, while the task is running, and the memory and CPU
 	// time of the task, once it has processed records.
 	Metrics map[string]float64 `json:"connectd_metrics,omitempty"`
+	// Tables say for each captured table whether its topic is complete: table, topic, coverage and reasons. Of more than
+	// 2000, complete ones are left out first.
+	Tables []connect.TableCoverage `json:"connectd_tables,omitempty"`
+	// TablesOmitted is the number of tables that are left out.
+	TablesOmitted int `json:"connectd_tables_omitted,omitempty"`
 	// Warnings are conditions that need attention while the task keeps running: kind, subject, message, count and since.
 	Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
 }
@@ -132,9 +137,17 @@ func (w *Worker) report(name string, task int) (out TaskReport) {
 			out.Metrics[m.Name] = m.Value
 		}
 	}
-	out.Warnings = t.Warnings()
+	out.Warnings, out.Tables = t.Warnings(), t.Tables()
+	if len(out.Tables) > maxTables {
+		incomplete := func(c connect.TableCoverage) int { return min(len(c.Reasons), 1) }
+		slices.SortStableFunc(out.Tables, func(a, b connect.TableCoverage) int { return incomplete(b) - incomplete(a) })
+		out.Tables, out.TablesOmitted = out.Tables[:maxTables], len(out.Tables)-maxTables
+	}
 	return out
 }
+
+// maxTables limits the tables in the status of a task, which clients poll.
+const maxTables = 2000
 
 // counters returns those of a task that has run on this worker; nil for others.
 func (w *Worker) counters(name string, task int) *metrics.Task {
@@ -160,7 +173,7 @@ func (w *Worker) Reports(name string) map[string]map[int]TaskReport {
 			if st.WorkerID != w.o.ID {
 				continue
 			}
-			if r := w.report(name, id); len(r.Metrics)+len(r.Warnings) > 0 {
+			if r := w.report(name, id); len(r.Metrics)+len(r.Warnings)+len(r.Tables) > 0 {
 				if out[name] == nil {
 					out[name] = map[int]TaskReport{}
 				}

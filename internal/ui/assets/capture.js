@@ -35,9 +35,18 @@ function slot(m) {
     state !== undefined && fact('Replication slot', walStatus[state], '', state >= 2)];
 }
 
+// tables counts the captured tables, and names those whose topics are not complete. Their warnings say why.
+function tables(status) {
+  const all = status.tasks.flatMap((t) => t.connectd_tables ?? []), bad = all.filter((t) => t.coverage === 'incomplete').map((t) => t.table);
+  if (!all.length) return false;
+  const total = status.tasks.reduce((n, t) => n + (t.connectd_tables_omitted ?? 0), all.length);
+  if (!bad.length) return fact('Tables', count(total), '');
+  return fact('Tables', `${count(bad.length)} of ${count(total)} incomplete`, bad.slice(0, 5).join(', ') + (bad.length > 5 ? ', …' : ''), true);
+}
+
 // showCapture fills the section of a connector whose task reports these metrics, and hides it for others.
 export function showCapture(section, status) {
   const m = status.tasks.map((t) => t.connectd_metrics ?? {}).find((all) => Object.keys(all).some(isCapture));
   section.hidden = !m;
-  if (m) fill(section, h('h2', {}, 'Capture'), h('dl', { class: 'facts' }, m.snapshot_tables !== undefined && snapshot(m), slot(m)));
+  if (m) fill(section, h('h2', {}, 'Capture'), h('dl', { class: 'facts' }, m.snapshot_tables !== undefined && snapshot(m), tables(status), slot(m)));
 }
