@@ -106,6 +106,8 @@ type ConfigError struct {
 	Hint  string // optional: how to fix it, such as the most similar valid value
 	// Text replaces the message that is otherwise composed of Value, Key and Rule.
 	Text string
+	// Warning, in the result of a plugin's Probe, means that the configuration is accepted.
+	Warning bool
 }
 
 // Error returns the message and the hint in one line.

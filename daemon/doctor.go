@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/config"
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon/client"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
@@ -97,7 +99,7 @@ func checkFile(ctx context.Context, w io.Writer, plugins List, path string) (boo
 	for _, e := range errs {
 		fmt.Fprintf(w, "%s: %s\n", path, hide(e.Error()))
 	}
-	return len(errs) == 0, nil
+	return !slices.ContainsFunc(errs, func(e connect.ConfigError) bool { return !e.Warning }), nil
 }
 
 // checkConflicts asks a worker whether others use the resources of a connector, and reports whether it would be accepted.

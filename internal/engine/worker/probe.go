@@ -74,7 +74,11 @@ func (w *Worker) probe(ctx context.Context, infos *ConfigInfos, config map[strin
 	hidden := secretsOf(w.o.Plugins, config, resolved)
 	errs, _ := Probe(ctx, w.o.Plugins, resolved)
 	for _, e := range errs {
-		infos.Add(e.Key, hidden.hide(e.Error()))
+		if e.Warning {
+			infos.Warnings = append(infos.Warnings, hidden.hide(e.Error()))
+		} else {
+			infos.Add(e.Key, hidden.hide(e.Error()))
+		}
 	}
 }
 
