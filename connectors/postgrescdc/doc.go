@@ -11,6 +11,7 @@
 //	server     sessions, the replication slot, the publication, identity and timeline of the server
 //	resources  the slot and the publications as resources: who uses them, and how they are dropped
 //	offset     the source offset: position in the stream, progress of snapshots, signals to handle
+//	coverage   which tables are published, and whether their topics are complete
 //	stream     the goroutine that reads the replication connection, and its queue
 //	table      how the rows of a table become records: schemas, key, topic
 //	event      the records: changes, transactions, heartbeats, schema changes, notifications

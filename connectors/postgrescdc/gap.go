@@ -58,7 +58,7 @@ func (t *task) resumeAfterGap(ctx context.Context, ended error) error {
 		return t.confirmGap(ctx, ended)
 	}
 	// An unfinished transaction is either visible in the tables now, or was never committed.
-	e.Restart(e.Offset.Timeline)
+	e.Restart(e.Offset.Timeline, e.Offset.Inserts)
 	t.retriedGap = false
 	return nil
 }

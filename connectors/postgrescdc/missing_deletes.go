@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
@@ -47,6 +48,12 @@ func (t *task) writeMissingDeletes(b *connect.Batch) bool {
 	if k == nil || !e.BetweenTransactions() || t.window != nil || e.Offset.Snapshot != nil && !e.Offset.Snapshot.Completed {
 		return false
 	}
+	if !k.Written && k.Repairs != nil {
+		if !t.repairIsRead(k) {
+			return false
+		}
+		t.searchDeletes(t.running, k)
+	}
 	if !k.Written {
 		next := *k
 		next.Written = true
@@ -74,6 +81,7 @@ func (t *task) writeMissingDeletes(b *connect.Batch) bool {
 			switch {
 			case rows.Last:
 				t.log.Info("wrote the deletes of rows that were deleted while the stream was interrupted", "deletes", r.n)
+				t.endRepair(k, r.reader)
 				e.Offset.Stale, t.urgent = nil, true
 				return true
 			case rows.Err != nil:
@@ -103,7 +111,7 @@ func (t *task) deleteKey(b *connect.Batch, raw []byte) error {
 		return err // an unreachable schema registry says nothing about the key
 	}
 	if err != nil {
-		t.warnings.Add(deletes.WarnMissing, plan.Topic, "keys of the topic do not match the current key of the table, so their rows cannot be looked up and no deletes are written. First error: "+err.Error(), 1)
+		t.deletes.reader.Doubt(plan.Topic, "keys of the topic do not match the current key of the table, so their rows cannot be looked up and no deletes are written. First error: "+err.Error())
 		return nil
 	}
 	done := *e.Offset.Stale
@@ -124,13 +132,19 @@ func (t *task) deleteKey(b *connect.Batch, raw []byte) error {
 func (t *task) findMissingDeletes(ctx context.Context) {
 	k := t.emitter.Offset.Stale
 	if k != nil && !t.s.Slot.LostDeletes {
-		t.warnMissingDeletes("the stream could not continue")
+		if k.Repairs == nil { // their gaps are still in the offset
+			t.warnMissingDeletes("the stream could not continue")
+		}
 		k, t.emitter.Offset.Stale = nil, nil
 	}
-	t.rowsCommitted.Store(k != nil && k.Written)
-	if k == nil {
-		return
+	if k != nil && (k.Repairs == nil || k.Written) {
+		t.searchDeletes(ctx, k)
 	}
+}
+
+// searchDeletes starts the goroutine that finds the keys once the rows are committed.
+func (t *task) searchDeletes(ctx context.Context, k *offset.StaleKeys) {
+	t.rowsCommitted.Store(k.Written)
 	r := deletes.NewFinder(t.s, t.warnings, t.emitter.EnvelopeSchemas(), t.worker, k)
 	t.deletes = missingDeletes{reader: r}
 	t.wg.Go(func() { r.Run(ctx) })

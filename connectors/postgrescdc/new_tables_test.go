@@ -24,8 +24,7 @@ func (w *world) lines() []string {
 func TestNewTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, oneTable, map[string]string{"table.include.list": "public.[a-c]"})
-	r := &taskRun{w: w, task: &task{newTablesInterval: 50 * time.Millisecond}}
-	r.begin(t)
+	r := w.quickly()
 	snapshotted(r)
 	w.exec("CREATE TABLE b (id int PRIMARY KEY, v text); INSERT INTO b VALUES (1, 'before')")
 	w.exec("CREATE TABLE x (id int PRIMARY KEY)")
@@ -117,8 +116,7 @@ func TestUnavailableColumns(t *testing.T) {
 func TestNewTableWithOpenTransaction(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, oneTable, map[string]string{"table.include.list": "public.[ab]"})
-	r := &taskRun{w: w, task: &task{newTablesInterval: 50 * time.Millisecond}}
-	r.begin(t)
+	r := w.quickly()
 	defer r.stop()
 	snapshotted(r)
 	session, err := server.OpenSQL(t.Context(), w.settings(), server.RoleSnapshot)

@@ -4,7 +4,6 @@ package postgrescdc
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"time"
 
@@ -50,9 +49,9 @@ func (t *task) Poll(ctx context.Context, b *connect.Batch) error {
 		n := len(b.Records)
 		t.sendHeartbeat()
 		b.Heartbeat = n == 0 && len(b.Records) > 0
-		t.checkNewTables(ctx)
 		t.sendNotifications()
 		t.progress(b)
+		t.report.offset(&e.Offset, t.tracking.ledger)
 		if err := e.ReselectColumns(ctx); err != nil {
 			return err
 		}
@@ -82,6 +81,7 @@ func (t *task) fill(ctx context.Context, b *connect.Batch) error {
 		t.warnings.Clear(snapshot.WarnInterrupted, "initial")
 	}
 	t.takeSignals()
+	t.reconcile(ctx)
 	for !b.Full() && ctx.Err() == nil {
 		if t.between(ctx, b, nil) {
 			return nil
@@ -122,7 +122,9 @@ func (t *task) work(ctx context.Context, b *connect.Batch) (bool, error) {
 		case stream.ItemKeepalive:
 			e.Keepalive(it.At)
 		case stream.ItemRestart:
-			e.Restart(int64(binary.BigEndian.Uint64(t.queued.Bytes(it))))
+			r := stream.ParseRestart(t.queued.Bytes(it))
+			e.Restart(r.Timeline, r.Inserts)
+			t.reconcile(ctx)
 		default:
 			data := t.queued.Bytes(it)
 			if err := t.decoder.Handle(ctx, it.At, data); err != nil {
@@ -250,13 +252,10 @@ func (t *task) wait(ctx context.Context) error {
 	if every := t.s.Topics.HeartbeatInterval; every > 0 && t.snapshot == nil {
 		until = min(until, time.Until(t.lastHeartbeat.Add(every)))
 	}
-	if t.s.Publication.Autocreate == "filtered" {
-		until = min(until, t.newTablesInterval)
-	}
 	if !t.retrySnapshotAt.IsZero() {
 		until = min(until, time.Until(t.retrySnapshotAt))
 	}
-	if t.window != nil || t.snapshot != nil && !t.startCommitted() || t.emitter.Offset.Stale != nil || t.emitter.Offset.Incremental.Active() {
+	if t.window != nil || t.snapshot != nil && !t.startCommitted() || t.emitter.Offset.Stale != nil || t.emitter.Offset.Incremental.Active() || t.admitNow && t.snapshot == nil {
 		until = min(until, snapshot.PollInterval)
 	}
 	until = t.blocking.waits(t.emitter.Offset.Blocking, t.now(), until)
@@ -269,6 +268,7 @@ func (t *task) wait(ctx context.Context) error {
 	select {
 	case <-t.queue.Ready:
 	case <-t.chunkReady:
+	case <-t.checker.surveyed:
 	case <-t.blocking.ready:
 	case <-t.signals.Ready:
 	case <-t.blocking.rows():

@@ -36,10 +36,7 @@ func (t *task) preflight(ctx context.Context, conn *pgx.Conn, tables []server.Ca
 // logFindings reports the findings that are not checked again.
 func (t *task) logFindings(findings []preflight.Finding) {
 	for _, f := range findings {
-		switch {
-		case f.Missing != "":
-			t.warnings.Add(f.Missing, t.s.Publication.Name, f.Message(), 1)
-		case f.Kind == "":
+		if f.Kind == "" {
 			t.log.Info(f.Message())
 		}
 	}
@@ -58,5 +55,18 @@ func (t *task) readsAtOnce(tables []server.CapturedTable, stored *offset.Offset)
 	case t.s.Snapshot.Mode == settings.SnapshotAlways:
 		return t.tablesToRead(tables, nil)
 	}
+	return nil
+}
+
+// guard applies guardrail.collections.max.
+func (t *task) guard(tables []server.CapturedTable) error {
+	most, over := t.s.Runtime.MaxTables, map[string]string{}
+	if most > 0 && len(tables) > most {
+		over["guardrail.collections.max"] = fmt.Sprintf("%d tables are captured, but guardrail.collections.max is %d; narrow the filters, or raise the limit", len(tables), most)
+		if t.s.Runtime.TooManyTables == "fail" {
+			return fmt.Errorf("count captured tables: there are %d, but guardrail.collections.max is %d; see table.include.list", len(tables), most)
+		}
+	}
+	t.warnings.Replace("too_many_tables", over)
 	return nil
 }

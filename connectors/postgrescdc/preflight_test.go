@@ -39,7 +39,7 @@ func TestStartErrorHasTheFix(t *testing.T) {
 		{"rows are hidden", oneTable + "; CREATE PUBLICATION dbz_publication FOR TABLE a; ALTER TABLE a ENABLE ROW LEVEL SECURITY; CREATE POLICY odd ON a USING (id > 5); GRANT SELECT ON a TO PUBLIC", "REPLICATION", nil,
 			"row security hides rows of public.a (by odd) from the user @user", `ALTER ROLE "@user" BYPASSRLS;`},
 		{"the publication is missing", oneTable, "", map[string]string{"publication.autocreate.mode": "disabled"},
-			"the publication dbz_publication does not exist", `CREATE PUBLICATION "dbz_publication" FOR TABLE "public"."a" WITH (publish = 'insert, update, delete');`},
+			"the publication dbz_publication does not exist", `CREATE PUBLICATION "dbz_publication" FOR TABLE "public"."a" WITH (publish = 'insert, update, delete, truncate');`},
 		{"the publication is not the user's", oneTable + "; CREATE TABLE b (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR TABLE a; GRANT SELECT ON a, b TO PUBLIC", "REPLICATION", nil,
 			"the publication dbz_publication lacks public.b", `ALTER PUBLICATION "dbz_publication" ADD TABLE "public"."b";`},
 		{"connections are too few", oneTable + "; CREATE PUBLICATION dbz_publication FOR TABLE a; GRANT SELECT ON a TO PUBLIC", "REPLICATION CONNECTION LIMIT 3", nil,
@@ -169,7 +169,7 @@ func TestRestartChecksOnlyWhatItNeeds(t *testing.T) {
 	r = w.start()
 	defer r.stop()
 	r.until(2)
-	for _, want := range []string{"lacks public.b b, public.b_b", "share the topic srv.public.b_b: ", "replication slot is not monitored"} {
+	for _, want := range []string{"lacks public.b b:", "lacks public.b_b:", "share the topic srv.public.b_b: ", "replication slot is not monitored"} {
 		if strings.Count(log.text(), want) != 1 {
 			t.Errorf("the log does not say exactly once that %q:\n%s", want, log.text())
 		}

@@ -55,6 +55,9 @@ func (t *task) checkSetup(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	findings, err := preflight.CheckRunning(ctx, conn, t.s)
+	if err := server.Run(ctx, conn.PgConn(), "RESET lock_timeout"); err != nil {
+		return err
+	}
 	if server.Code(err) == lockNotAvailable { // a table is being rewritten; the slot must be watched meanwhile
 		return nil
 	}

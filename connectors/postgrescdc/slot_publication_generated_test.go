@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 )
 
@@ -55,8 +56,8 @@ func TestUpdatesWithStoredGeneratedColumns(t *testing.T) {
 	}
 }
 
-// TestVirtualGeneratedColumns: they cannot be published, so the table is refused before it is
-// published, with the SQL that fixes it.
+// TestVirtualGeneratedColumns: they cannot be published, so only the inserts of the table are, and a warning
+// has the SQL that fixes it.
 func TestVirtualGeneratedColumns(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "CREATE TABLE z (id int PRIMARY KEY)", nil)
@@ -67,33 +68,32 @@ func TestVirtualGeneratedColumns(t *testing.T) {
 		return
 	}
 	w.exec(virtualColumn + makeFull)
-	r, err := w.tryStart()
-	r.stop()
+	r := w.quickly()
+	defer r.stop()
+	r.until(1)
 	fix := `ALTER TABLE "public"."post" REPLICA IDENTITY DEFAULT;`
-	if err == nil || !strings.Contains(err.Error(), "the replica identity of public.post has a virtual generated column") || !strings.Contains(err.Error(), fix) {
-		t.Fatalf("the start ends with %v", err)
+	if got := r.warned(coverage.KindNoIdentity); !strings.Contains(got, "virtual generated column") || !strings.Contains(got, fix) {
+		t.Fatalf("the warning is %q", got)
 	}
 	if err := w.updates("before"); err != nil {
 		t.Errorf("the application cannot update: %v", err)
 	}
 	w.exec(fix)
-	r = w.quickly()
-	defer r.stop()
-	r.until(1)
+	r.until(2)
 	if err := w.updates("after"); err != nil {
 		t.Errorf("the application cannot update: %v", err)
 	}
-	r.until(2)
+	r.until(3)
 	w.exec("CREATE TABLE later (id int PRIMARY KEY, n int, m int GENERATED ALWAYS AS (n) VIRTUAL); ALTER TABLE later REPLICA IDENTITY FULL; INSERT INTO later (id) VALUES (1)")
 	w.eventually("a warning names the new table", func() bool {
 		looksOften(r)
-		return strings.Contains(r.warned("virtual_columns_in_replica_identity"), "public.later")
+		return strings.Contains(r.warned(coverage.KindNoIdentity), "public.later")
 	})
 	w.exec("UPDATE later SET n = 1; ALTER TABLE later REPLICA IDENTITY DEFAULT")
-	r.until(3)
+	r.until(4)
 	w.eventually("the warning is gone", func() bool {
 		looksOften(r)
-		return r.warned("virtual_columns_in_replica_identity") == ""
+		return r.warned(coverage.KindNoIdentity) == ""
 	})
 }
 

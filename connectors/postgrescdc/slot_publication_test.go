@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
@@ -32,9 +33,8 @@ func (w *world) neighbor(props map[string]string) *world {
 // quickly starts a task that checks for new tables all the time.
 func (w *world) quickly() *taskRun {
 	w.t.Helper()
-	r := &taskRun{w: w, task: &task{newTablesInterval: 20 * time.Millisecond}}
-	r.begin(w.t)
-	return r
+	w.props[settings.KeyCheckInterval] = "30"
+	return w.start()
 }
 
 // looksOften polls until each task has checked its publication several times.
@@ -110,7 +110,7 @@ func TestConnectorsThatStartConcurrently(t *testing.T) {
 	for i := range n {
 		table := "t" + strconv.Itoa(i)
 		w.exec("CREATE TABLE " + table + " (id int PRIMARY KEY, v text)")
-		runs[i] = &taskRun{w: w.neighbor(map[string]string{"table.include.list": "public." + table}), task: &task{newTablesInterval: 20 * time.Millisecond}}
+		runs[i] = &taskRun{w: w.neighbor(map[string]string{"table.include.list": "public." + table, settings.KeyCheckInterval: "30"}), task: &task{}}
 	}
 	for _, r := range runs {
 		go func() { errs <- r.tryBegin() }()
@@ -212,9 +212,9 @@ func TestAPublicationOfSomebodyElse(t *testing.T) {
 		return strings.Contains(got, "public.c") && strings.Contains(got, `ALTER PUBLICATION "shared" ADD TABLE "public"."c"`)
 	})
 	w.exec("CREATE TABLE d (id int PRIMARY KEY)")
-	w.eventually("the warning has both tables", func() bool {
+	w.eventually("the other table has a warning too", func() bool {
 		looksOften(r)
-		return strings.Contains(r.warned("tables_not_published"), `ADD TABLE "public"."c", "public"."d"`)
+		return slices.ContainsFunc(w.warnings.List(), func(x connect.Warning) bool { return strings.Contains(x.Message, `ADD TABLE "public"."d"`) })
 	})
 	if got := w.publishedTables("shared"); got != "a,b,other" {
 		t.Errorf("the publication has become %s", got)
@@ -230,7 +230,7 @@ func TestAPublicationOfSomebodyElse(t *testing.T) {
 
 // warned returns the message of a warning, "" if there is none.
 func (r *taskRun) warned(kind string) string {
-	for _, w := range r.task.publisher.Warnings.List() {
+	for _, w := range r.task.warnings.List() {
 		if w.Kind == kind {
 			return w.Message
 		}
@@ -246,13 +246,13 @@ func TestAPublicationWithoutDeletes(t *testing.T) {
 	r := w.quickly()
 	defer r.stop()
 	const sql = `ALTER PUBLICATION "shared" SET (publish = 'insert, update, delete');`
-	if got := r.warned(server.MissingOperations); !strings.Contains(got, sql) {
+	if got := r.warned(coverage.KindOperations); !strings.Contains(got, sql) {
 		t.Errorf("the warning is %q", got)
 	}
 	w.exec(sql)
 	w.eventually("the warning is gone", func() bool {
 		looksOften(r)
-		return r.warned(server.MissingOperations) == ""
+		return r.warned(coverage.KindOperations) == ""
 	})
 }
 

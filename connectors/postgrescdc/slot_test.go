@@ -151,7 +151,8 @@ func integer(s string) int64 { return server.Row{[]byte(s)}.Number(0) }
 // TestLostSlot makes the server remove the WAL that the slot needs.
 func TestLostSlot(t *testing.T) {
 	t.Parallel()
-	w := ownWorld(t, oneTable, pgtest.Options{Settings: map[string]string{"max_slot_wal_keep_size": "1MB", "min_wal_size": "32MB", "max_wal_size": "32MB"}}, nil)
+	w := ownWorld(t, oneTable, pgtest.Options{Settings: map[string]string{"max_slot_wal_keep_size": "1MB", "min_wal_size": "32MB", "max_wal_size": "32MB"}},
+		map[string]string{"table.include.list": "public.a"})
 	r := w.start()
 	snapshotted(r)
 	r.stop()

@@ -4,6 +4,7 @@ package postgrescdc
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -20,8 +21,9 @@ type blockingSnapshots struct {
 	requests chan *snapshot.BlockingRun
 	ready    chan struct{}
 	// run is the current run, nil for none. The next one starts at retryAt at the earliest.
-	run     *snapshot.BlockingRun
-	retryAt time.Time
+	run      *snapshot.BlockingRun
+	retryAt  time.Time
+	failures failures
 }
 
 // between writes missing deletes and snapshot rows between two transactions. it is the next item of
@@ -45,6 +47,8 @@ func (t *task) block(ctx context.Context, b *connect.Batch, it *stream.Item) boo
 		t.log.Info("blocking snapshot canceled", "id", r.Request.ID)
 		close(r.Cancel)
 		t.blocking.run = nil
+		t.metrics.snapshot.Abort()
+		t.warnings.Clear(snapshot.WarnInterrupted, "blocking")
 		if r.Reached {
 			t.emitter.Notify(&t.emitter.Offset, event.SnapshotNotification(event.NotificationAborted))
 		}
@@ -58,7 +62,7 @@ func (t *task) block(ctx context.Context, b *connect.Batch, it *stream.Item) boo
 	}
 	if r.Reader.Fill(ctx, t.emitter, b) {
 		t.blocking.run = nil
-		t.warnings.Clear(snapshot.WarnInterrupted, "blocking")
+		t.blockingRead(r)
 		return true
 	}
 	select {
@@ -69,6 +73,19 @@ func (t *task) block(ctx context.Context, b *connect.Batch, it *stream.Item) boo
 	default:
 	}
 	return true
+}
+
+// blockingRead is called when a run has written all rows.
+func (t *task) blockingRead(r *snapshot.BlockingRun) {
+	t.blocking.failures = failures{}
+	t.warnings.Clear(snapshot.WarnInterrupted, "blocking")
+	names := map[bool][]string{}
+	for _, c := range r.Reader.Tables {
+		whole := r.Request.Due == nil && !r.Reader.Filtered(c.Name.String())
+		names[whole] = append(names[whole], c.Name.String())
+	}
+	t.tablesRead(true, names[true]...)
+	t.tablesRead(false, names[false]...)
 }
 
 // beginBlocking starts a run for the first pending request, and reports whether it did. It does so
@@ -82,6 +99,7 @@ func (t *task) beginBlocking() bool {
 	}
 	r := snapshot.NewBlockingRun(t.s, t.log, e.EnvelopeSchemas(), &t.metrics.snapshot, n.Requests[0], t.blocking.ready)
 	r.Warnings = t.warnings
+	r.Unknown = t.unknownTable
 	select {
 	case t.blocking.requests <- r:
 		t.blocking.run = r
@@ -118,7 +136,9 @@ func (t *task) takeReader(r *snapshot.BlockingRun) bool {
 	select {
 	case r.Reader = <-r.Exported:
 		t.metrics.snapshot.Begin(r.Reader.Tables, t.now())
-		t.metrics.snapshot.Done.Store(false)
+		t.readLater(nil, slices.DeleteFunc(r.Request.Unfinished(), func(d offset.Due) bool {
+			return slices.ContainsFunc(r.Reader.Tables, func(c server.CapturedTable) bool { return c.ID == d.Table })
+		})...)
 		return true
 	default:
 	}
@@ -141,13 +161,22 @@ func (t *task) blockingFailed(r *snapshot.BlockingRun, err error) {
 	if r.Reached {
 		e.Notify(&e.Offset, event.SnapshotNotification(event.NotificationAborted))
 	}
-	if server.IsRetriable(err) || snapshot.IsSuperseded(err) {
-		t.log.Warn("blocking snapshot interrupted; retrying", "id", r.Request.ID, "error", err)
-		t.warnings.Add(snapshot.WarnInterrupted, "blocking", snapshot.InterruptedText(err), 1)
+	repeatBegun(&e.Offset)
+	if server.IsRetriable(err) || snapshot.IsSuperseded(err) && !(snapshot.IsTableChange(err) && t.blocking.failures.persists(err)) {
+		t.warnings.Set(snapshot.WarnInterrupted, "blocking", snapshot.InterruptedText(err))
 		t.blocking.retryAt = t.now().Add(chunkRetry)
 		return
 	}
-	t.log.Error("blocking snapshot failed; ignoring its signal", "id", r.Request.ID, "tables", r.Request.Tables, "error", err)
+	t.blocking.failures = failures{}
+	t.metrics.snapshot.Abort()
+	t.warnings.Clear(snapshot.WarnInterrupted, "blocking")
+	if request := &e.Offset.Blocking.Requests[0]; request.Due != nil {
+		t.readLater(err, request.Unfinished()...)
+	} else {
+		for _, name := range r.Unfinished(request) {
+			t.gaveUp(name, err)
+		}
+	}
 	if !r.Reached {
 		e.Notify(&e.Offset, event.SnapshotNotification(event.NotificationStarted), event.SnapshotNotification(event.NotificationAborted))
 	}

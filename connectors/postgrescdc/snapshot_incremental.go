@@ -75,7 +75,9 @@ func (t *task) repeats(w *snapshot.Chunk) bool {
 	if t.repeated.times++; t.repeated.times <= maxRepeats {
 		return true
 	}
-	t.log.Warn("rows of an incremental snapshot keep changing without their TOASTed values; writing unavailable.value.placeholder instead", "table", w.Pending.Tables[0].Name, "tries", maxRepeats)
+	name := w.Pending.Tables[0].Name
+	t.warnings.Add("snapshot_values_unavailable", name, "rows of "+name+" kept changing without their TOASTed values during an incremental snapshot, "+
+		"so their records have unavailable.value.placeholder instead; set REPLICA IDENTITY FULL, or take a blocking snapshot", 1)
 	return false
 }
 
@@ -101,7 +103,7 @@ func (t *task) openWindow() {
 	if e.Offset.Incremental == nil {
 		t.metrics.snapshot.EndChunks()
 	}
-	if n := e.Offset.Incremental; !n.Active() || t.now().Before(t.chunkPause) || !t.isCommitted(n) {
+	if n := e.Offset.Incremental; !n.Active() || t.now().Before(t.chunkPause) {
 		return
 	}
 	w := snapshot.NewChunk(e.Offset.Incremental)
@@ -132,25 +134,8 @@ func (t *task) usable(w *snapshot.Chunk) bool {
 	switch {
 	case errors.Is(c.Err, context.Canceled):
 		return false
-	case c.Err != nil && (server.IsRetriable(c.Err) || snapshot.IsTableChange(c.Err) || errors.Is(c.Err, snapshot.ErrReplaced)):
-		t.log.Warn("cannot read chunk of incremental snapshot; retrying", "error", c.Err)
-		t.chunkPause = t.now().Add(chunkRetry)
-		return false
-	case c.Err != nil && w.Pending.UnresolvedPattern() >= 0:
-		t.log.Error("cannot resolve pattern of incremental snapshot; skipping it", "table", w.Pending.Tables[w.Pending.UnresolvedPattern()].Name, "error", c.Err)
-		if t.leave(w, w.Pending.ResolvePattern(nil)) {
-			snapshot.NotifyTableFailed(e, w.Pending, w.Pending.UnresolvedPattern(), c.Err)
-		}
-		return false
-	case c.Err != nil && w.Pending.Tables[0].Interrupted:
-		t.queue.Fail(fmt.Errorf("resume snapshot: %w; a restart reads the table from its beginning", c.Err))
-		t.chunkPause = t.now().Add(chunkRetry)
-		return false
 	case c.Err != nil:
-		t.log.Error("cannot read table of incremental snapshot; skipping it", "table", w.Pending.Tables[0].Name, "error", c.Err)
-		if t.leave(w, w.Pending.AfterRows(nil, 0, true)) {
-			snapshot.NotifyTableFailed(e, w.Pending, 0, c.Err)
-		}
+		t.chunkFailed(w, c.Err)
 		return false
 	case c.Resolved != nil:
 		if t.leave(w, w.Pending.ResolvePattern(c.Resolved)) {
@@ -158,6 +143,8 @@ func (t *task) usable(w *snapshot.Chunk) bool {
 		}
 		return false
 	}
+	t.chunkFailures = failures{}
+	t.warnings.Clear(snapshot.WarnInterrupted, "incremental")
 	early := slices.ContainsFunc(c.Running, e.IsRecent)
 	if early { // the stream has delivered transactions that the chunk does not see
 		t.chunkPause = t.now().Add(snapshot.PollInterval)
@@ -165,6 +152,68 @@ func (t *task) usable(w *snapshot.Chunk) bool {
 	}
 	t.metrics.snapshot.BeginChunk(w.Pending, c.Estimate, t.now())
 	return true
+}
+
+// chunkFailed retries a chunk, or skips its table. Rows that are due, or that a signal has requested without a filter,
+// stay due.
+func (t *task) chunkFailed(w *snapshot.Chunk, err error) {
+	e, first, pattern := t.emitter, w.Pending.Tables[0], w.Pending.UnresolvedPattern()
+	changed := snapshot.IsTableChange(err) || errors.Is(err, snapshot.ErrReplaced)
+	if server.IsRetriable(err) || changed && !t.chunkFailures.persists(err) {
+		t.warnings.Set(snapshot.WarnInterrupted, "incremental", "a chunk of an incremental snapshot cannot be read; retrying: "+server.RedactValues(err).Error())
+		t.chunkPause = t.now().Add(chunkRetry)
+		return
+	}
+	t.chunkFailures = failures{}
+	t.warnings.Clear(snapshot.WarnInterrupted, "incremental")
+	switch {
+	case pattern >= 0:
+		if t.leave(w, w.Pending.ResolvePattern(nil)) {
+			t.gaveUp(w.Pending.Tables[pattern].Name, err)
+			snapshot.NotifyTableFailed(e, w.Pending, pattern, err)
+		}
+	case first.Interrupted:
+		t.queue.Fail(fmt.Errorf("resume snapshot: %w; a restart reads the table from its beginning", err))
+		t.chunkPause = t.now().Add(chunkRetry)
+	case t.leave(w, w.Pending.AfterRows(nil, 0, true)):
+		if first.New || first.Filter == "" && !errors.Is(err, snapshot.ErrNoKey) {
+			t.readLater(err, first.Due())
+		} else {
+			t.gaveUp(first.Name, err)
+		}
+		snapshot.NotifyTableFailed(e, w.Pending, 0, err)
+	}
+}
+
+// failures distinguishes an error that came from a concurrent change of a table from one that every attempt has, such as a
+// filter that names no column.
+type failures struct {
+	text  string
+	times int
+}
+
+// maxSameFailures is how often in a row a snapshot may fail with the same error.
+const maxSameFailures = 3
+
+// persists counts an error and reports whether it has come too often.
+func (f *failures) persists(err error) bool {
+	if f.text != err.Error() {
+		*f = failures{text: err.Error()}
+	}
+	f.times++
+	return f.times >= maxSameFailures
+}
+
+// warnUnknownTable is the kind of the warning that a signal names no table.
+const warnUnknownTable = "signal_matches_no_table"
+
+// unknownTable is a snapshot.UnknownTable.
+func (t *task) unknownTable(expression string, tables []server.CapturedTable) {
+	text := "a signal names a table that does not exist or is not captured: " + expression
+	if near := offset.NearestTable(expression, tables); near != "" {
+		text += "; did you mean " + near + "?"
+	}
+	t.warnings.Note(warnUnknownTable, expression, text)
 }
 
 // leave replaces the remaining tables in the offset, unless a signal has changed them in the meantime, and
@@ -182,8 +231,11 @@ func (t *task) leave(w *snapshot.Chunk, left *offset.Incremental) bool {
 // chunk is done, and the batch ends there.
 func (t *task) write(w *snapshot.Chunk, b *connect.Batch) bool {
 	e := t.emitter
-	if w.Rows.Plan == nil {
-		t.log.Warn("table of incremental snapshot does not exist", "table", w.Pending.Tables[0].Name)
+	first := w.Pending.Tables[0]
+	if w.Rows.Plan == nil && first.New { // it may get its name back before the next survey
+		t.readLater(nil, first.Due())
+	} else if w.Rows.Plan == nil && !first.Interrupted {
+		t.unknownTable(first.Name, nil)
 	}
 	before, bytes := w.NextRow, b.Bytes()
 	whole := w.Write(e, b)
@@ -192,6 +244,9 @@ func (t *task) write(w *snapshot.Chunk, b *connect.Batch) bool {
 		return true
 	}
 	t.closeWindow()
+	if w.Rows.Last && w.Rows.Plan != nil {
+		t.tablesRead(first.Filter == "" && first.Member == 0, first.Name)
+	}
 	if e.Offset.Incremental == nil {
 		t.log.Info("incremental snapshot completed", "table", w.Pending.Tables[0].Name)
 	}

@@ -50,7 +50,7 @@ func TestMoreTablesThanLocks(t *testing.T) {
 		return finished >= manyTables/2
 	})
 	r.stop()
-	if n := len(connecttest.Text(w.stored)); finished < manyTables && n > 1000 {
+	if n := len(connecttest.Text(w.stored)); finished < manyTables && n > 1000+5*manyTables {
 		t.Errorf("with %d finished tables the offset has %d bytes", finished, n)
 	}
 	r = w.start()

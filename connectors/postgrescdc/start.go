@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
@@ -54,11 +55,14 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	if stored == nil {
 		if t.wantsData(false) {
 			t.warnOlderRecords(ctx, t.tablesToRead(tables, nil))
-			return t.beginSnapshot(ctx, repl, srv, t.tablesToRead(tables, nil), nil)
+			return t.startOver(ctx, repl, srv, nil, "")
 		}
 		start, err := t.beginStream(ctx, repl, srv)
 		if err != nil {
 			return nil, err
+		}
+		if t.checker.insertsAtOnce {
+			start.offset.Inserts = t.checker.latest.Load().Inserts()
 		}
 		return t.notifySkipped(start), nil
 	}
@@ -71,8 +75,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 			return nil, err // some records of this task may not be committed yet
 		}
 		t.warnings.Add(warnGap, t.s.Slot.Name, "cannot continue from the stored offset; taking a new snapshot, which has the present rows but not each change in between: "+server.GapReason(err), 1)
-		t.warnMissingDeletes("the stream could not continue")
-		return t.beginSnapshot(ctx, repl, srv, t.tablesToRead(tables, nil), nil)
+		return t.startOver(ctx, repl, srv, stored, coverage.GapSlotLost)
 	}
 	t.logTimeline(was, stored)
 	unfinished := stored.Snapshot != nil && !stored.Snapshot.Completed
@@ -81,7 +84,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 		return t.beginUnfinished(ctx, repl, srv, tables, stored)
 	case t.s.Snapshot.Mode == settings.SnapshotAlways:
 		t.warnMissingDeletes("snapshot.mode=always does so at each start")
-		return t.beginSnapshot(ctx, repl, srv, t.tablesToRead(tables, nil), nil)
+		return t.startOver(ctx, repl, srv, stored, "")
 	}
 	stored.Incremental = stored.Incremental.Resume(nil)
 	return t.notifySkipped(&startPoint{offset: *stored}), nil
@@ -95,6 +98,29 @@ func (t *task) checkOffset(ctx context.Context, conn, repl *pgconn.PgConn, store
 		return cmp.Or(resources.CheckSlotFree(ctx, t.s, conn, t.identity), err)
 	}
 	return err
+}
+
+// startOver begins a snapshot of all tables. was is the previous offset, nil for none, and gap what the topics lack even
+// afterwards, "" for nothing.
+func (t *task) startOver(ctx context.Context, repl *pgconn.PgConn, srv server.Identity, was *offset.Offset, gap coverage.Gap) (*startPoint, error) {
+	v := t.checker.latest.Load()
+	if was != nil {
+		conn, err := t.openCatalog(ctx)
+		if err == nil {
+			v, err = t.checkAtStart(ctx, conn, coverage.Turn{First: true, AnyInserts: true})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	start, err := t.beginSnapshot(ctx, repl, srv, t.tablesToRead(v.Captured(), nil), nil)
+	if err != nil {
+		return nil, err
+	}
+	if start.offset.Inserts = v.Inserts(); was != nil {
+		start.offset.Lacking = t.lackingAfterSnapshot(v, was.Lacking, gap)
+	}
+	return start, nil
 }
 
 // wantsData reports whether a snapshot is taken if there is no offset or, with lost, if the
@@ -199,7 +225,8 @@ func (t *task) snapshotFailed(ctx context.Context, err error) error {
 		return nil
 	}
 	notified := t.notifyAborted()
-	if !server.IsRetriable(err) && !snapshot.IsSuperseded(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
+	if t.retrySnapshotAt.IsZero() && snapshot.IsTableChange(err) && t.snapshotFailures.persists(err) ||
+		!server.IsRetriable(err) && !snapshot.IsSuperseded(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
 		if notified {
 			return nil // the failure stays in the queue, and the next call returns it
 		}
@@ -236,22 +263,25 @@ func (t *task) resumeSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tables, err := server.CapturedTables(ctx, t.s, conn.PgConn())
-	if err != nil {
-		return err
-	}
-	unlock, err := t.republish(ctx, conn, tables)
+	unlock, err := server.LockPublications(ctx, conn.PgConn())
 	if err != nil {
 		return err
 	}
 	defer unlock()
+	v, err := t.checkAtStart(ctx, conn, coverage.Turn{Inserts: t.emitter.Offset.Inserts})
+	if err != nil {
+		return err
+	}
 	repl, err := server.DialReplication(ctx, t.s)
 	if err != nil {
 		return err
 	}
 	unfinished := t.emitter.Offset
 	end := unfinished.End
-	start, err := t.begin(ctx, repl, tables, &unfinished)
+	start, err := t.begin(ctx, repl, v.Captured(), &unfinished)
+	if err == nil {
+		err = t.startTracking(start)
+	}
 	if err == nil && start.offset.End < end {
 		server.CloseConn(repl)
 		return errEarlierOffset // pending acknowledgments would advance the new slot too far
@@ -295,12 +325,10 @@ func (t *task) serverTime(ctx context.Context) (micros, txID int64, err error) {
 	return rows[0].Number(0), rows[0].Number(1), nil
 }
 
-// tablesToRead returns the tables that a snapshot reads. With publish.via.partition.root the stream
-// names only partition roots, so rows of partitions are read through them.
+// tablesToRead returns the tables that a snapshot reads.
 func (t *task) tablesToRead(tables []server.CapturedTable, progress *offset.Snapshot) []server.CapturedTable {
 	finished := progress.IsFinished()
 	return slices.DeleteFunc(slices.Clone(tables), func(c server.CapturedTable) bool {
-		return finished(c) || !t.s.Filter.Snapshot(c.Name.Schema, c.Name.Table) || t.s.Publication.ViaRoot && c.Leaf ||
-			t.s.Filter.Signals(c.Name.Schema, c.Name.Table)
+		return finished(c) || !t.s.Filter.Snapshot(c.Name.Schema, c.Name.Table) || t.s.Filter.Signals(c.Name.Schema, c.Name.Table)
 	})
 }

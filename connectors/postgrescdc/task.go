@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
@@ -48,6 +48,8 @@ type task struct {
 	// snapshot is nil if there is no initial snapshot, or once it is complete.
 	snapshot *snapshot.Reader
 
+	// running is the context of the goroutines.
+	running context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	catalog *pgx.Conn
@@ -67,7 +69,6 @@ type task struct {
 	keys          connect.Converter
 	rowsCommitted atomic.Bool
 	signals       signals.Queue
-	publisher     server.Publisher
 	identity      string // connect.SourceTaskContext.Identity
 	// owner is connect.SourceTaskContext.Confirm; it may be nil.
 	owner func(context.Context) error
@@ -97,15 +98,19 @@ type task struct {
 	lastHeartbeat time.Time
 	// reportedTables are the finished tables in the latest position of a snapshot.
 	reportedTables *offset.FinishedTables
-	// committed is the pending incremental snapshot in the latest committed offset.
-	committed atomic.Pointer[offset.Incremental]
 	// urgent means that the offset has a change that should be committed soon.
 	urgent bool
 	// abortNotified is the snapshot whose interruption a notification has reported.
 	abortNotified *snapshot.Reader
-	// tablesCheckedAt is when the publication was last compared with the tables.
-	tablesCheckedAt   time.Time
-	newTablesInterval time.Duration
+	// session is that of the periodic checks. checker, tracking and report keep track of the coverage of tables, and admitNow
+	// means that rows have become due since Poll last started snapshots.
+	session  server.WatchSession
+	checker  checker
+	tracking tracking
+	report   coverageReport
+	admitNow bool
+	// chunkFailures and snapshotFailures count errors of incremental and initial snapshots.
+	chunkFailures, snapshotFailures failures
 	// slotInterval is how often the slot is checked; 0 for the default.
 	slotInterval time.Duration
 	// gap is set while a new snapshot is being prepared because of it.
@@ -132,6 +137,9 @@ func (t *task) Start(ctx context.Context, c connect.SourceTaskContext) error {
 		s.ForDryRun()
 		t.worker = nil
 	}
+	t.session.Settings, t.checker.publisher = s, coverage.Publisher{Settings: s, Log: t.log}
+	t.checker.surveyed, t.checker.now = make(chan struct{}, 1), make(chan struct{}, 1)
+	t.report.s, t.report.warnings = s, t.warnings
 	t.catalogPauses = backoff.Retries{Policy: server.Reconnecting(s)}
 	t.queue = stream.NewQueue(int(s.Runtime.QueueBytes))
 	stored, err := storedOffset(ctx, c, s.Topics.Prefix)
@@ -189,25 +197,24 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 	if err != nil {
 		return err
 	}
-	t.publisher = server.Publisher{Settings: t.s, Log: t.log, Warnings: c.Warnings}
-	var found []server.CapturedTable
-	if !t.dryRun {
-		unlock, err := server.LockPublications(ctx, conn.PgConn())
-		if err != nil {
-			return err
-		}
-		defer unlock()
-		if found, err = t.publisher.Prepare(ctx, conn, tables, stored.SeenPublication(), stored == nil, t.readsNew()); err != nil {
-			return err
-		}
+	t.session.Brief, t.emitter.Witness = t.unwatched, witness{t}
+	unlock, err := server.LockPublications(ctx, conn.PgConn())
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	var v *coverage.Survey
+	if v, t.gap, err = t.checkAfter(ctx, conn, stored); err != nil {
+		return err
 	}
 	repl, err := server.DialReplication(ctx, t.s)
 	if err != nil {
 		return err
 	}
-	tables = slices.DeleteFunc(tables, func(c server.CapturedTable) bool { return slices.ContainsFunc(found, c.Is) })
-	t.gap = t.recreatedPublication()
-	start, err := t.beginAt(ctx, conn, repl, tables, stored)
+	start, err := t.beginAt(ctx, conn, repl, v.Captured(), stored)
+	if err == nil {
+		err = t.startTracking(start)
+	}
 	t.gap = nil
 	if err != nil || start.exported == "" {
 		server.CloseConn(repl)
@@ -219,8 +226,6 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 		start.offset.Channels = stored.Channels
 	}
 	t.launch(ctx, repl, start)
-	t.committed.Store(t.emitter.Offset.Incremental)
-	t.addTables(found)
 	return nil
 }
 
@@ -260,7 +265,6 @@ func (t *task) launch(ctx context.Context, repl *pgconn.PgConn, start *startPoin
 		start.offset.Pending = nil
 	}
 	start.offset.SetSchemaTopic(t.s.Topics.SchemaChanges != "", t.s.Format.Transactions)
-	start.offset.Published = t.publisher.State
 	e.Start(start.offset)
 	t.reported = start.offset.End
 	if t.stream == nil { // Metrics and Commit use it concurrently, so it is never replaced
@@ -268,20 +272,24 @@ func (t *task) launch(ctx context.Context, repl *pgconn.PgConn, start *startPoin
 	}
 	t.stream.Next, t.stream.Check, t.stream.CheckStarted = start.offset.End, t.checkSession(start.offset), t.checkSlotInUse
 	t.stream.Acknowledge(start.offset.End)
+	t.stream.Inserts, t.admitNow = start.offset.Inserts, true
+	t.checker.inserts.Store(start.offset.Inserts)
+	t.report.offset(&e.Offset, t.tracking.ledger)
+	t.report.survey(t.tracking.survey)
 	t.snapshot = start.snapshot
 	// The goroutines run until Stop, longer than the ctx of Start.
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	t.cancel = cancel
-	t.chunks = snapshot.NewChunkReader(t.s, t.log, e.EnvelopeSchemas())
+	t.running, t.cancel = running, cancel
+	t.chunks = snapshot.NewChunkReader(t.s, t.unknownTable, e.EnvelopeSchemas())
 	t.chunkRequests, t.chunkReady = make(chan *snapshot.Chunk, 1), make(chan struct{}, 1)
-	t.lastHeartbeat, t.tablesCheckedAt = e.Now(), e.Now()
-	if t.newTablesInterval == 0 {
-		t.newTablesInterval = newTablesInterval
-	}
+	t.lastHeartbeat = e.Now()
 	t.blocking = blockingSnapshots{requests: make(chan *snapshot.BlockingRun, 1), ready: make(chan struct{}, 1)}
 	t.findMissingDeletes(running)
 	t.wg.Go(func() { t.blocking.read(running) })
 	t.wg.Go(func() { t.watch(running) })
+	if t.s.Streams() && !t.dryRun {
+		t.wg.Go(func() { t.checkPeriodically(running) })
+	}
 	t.wg.Go(func() { t.readChunks(running) })
 	t.wg.Go(func() { t.read(running, repl, start) })
 	t.watchChannels(running)
@@ -296,7 +304,7 @@ func (t *task) watch(ctx context.Context) {
 	if every == 0 {
 		every = server.WatchInterval
 	}
-	w := server.SlotWatch{Settings: t.s, Inspect: t.checkSetup, Latest: &t.metrics.slot, Interval: every, Promoted: t.stream.Promoted, Warnings: t.publisher.Warnings}
+	w := server.SlotWatch{Settings: t.s, Inspect: t.checkSetup, Latest: &t.metrics.slot, Interval: every, Promoted: t.stream.Promoted, Warnings: t.warnings, Session: &t.session}
 	w.Run(ctx)
 }
 
@@ -357,11 +365,11 @@ func (t *task) Position(b *connect.Batch, i int) connect.Position {
 // the server can release its WAL. Under lsn.flush.mode=manual nothing is acknowledged.
 func (t *task) Commit(_ context.Context, ps []connect.Position) error {
 	for _, pos := range ps {
-		p, err := offset.Parse(pos.Offset)
+		p, err := offset.ParseProgress(pos.Offset)
 		if err != nil {
 			return err
 		}
-		t.committed.Store(p.Incremental)
+		t.checker.committed(&p)
 		t.committedEnd.Store(uint64(p.End))
 		if p.Stale != nil && p.Stale.Written {
 			t.rowsCommitted.Store(true)
@@ -381,6 +389,7 @@ func (t *task) Stop(ctx context.Context) error {
 		t.cancel()
 	}
 	t.wg.Wait()
+	t.session.Close()
 	t.logAborted()
 	if t.catalog != nil {
 		server.CloseConn(t.catalog.PgConn())

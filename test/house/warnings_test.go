@@ -18,9 +18,6 @@ var onlyWarnings = []string{
 	"internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/",
 }
 
-// TEMPORARY: these still log problems. Delete the list when they no longer do.
-var notYetOnlyWarnings = []string{"connectors/postgrescdc/"}
-
 // mayBeLogged are the messages that may be logged as errors there, with the reason.
 var mayBeLogged = map[string]string{
 	"record failed":    "errors.log.enable asks for it, as in Kafka Connect",
@@ -33,7 +30,7 @@ func TestProblemsAreWarnings(t *testing.T) {
 	used := map[string]bool{}
 	for _, s := range sources(t) {
 		in := func(dir string) bool { return strings.HasPrefix(s.path, dir) }
-		if s.isTest() || slices.Contains(s.imports(), "testing") || !slices.ContainsFunc(onlyWarnings, in) || slices.ContainsFunc(notYetOnlyWarnings, in) {
+		if s.isTest() || slices.Contains(s.imports(), "testing") || !slices.ContainsFunc(onlyWarnings, in) {
 			continue
 		}
 		for n, message := range loggedProblems(s.file) {

@@ -10,6 +10,7 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -44,6 +45,7 @@ type Finder struct {
 	// MaxKeyBytes limits the memory for keys in bytes; 0 for maxKeyBytes.
 	MaxKeyBytes int
 	seed        maphash.Seed
+	doubted     sync.Map // topics
 }
 
 const (
@@ -69,6 +71,18 @@ func (f *Finder) Run(ctx context.Context) {
 		f.send(ctx, Rows{Last: err == nil, Err: err})
 	case <-ctx.Done():
 	}
+}
+
+// Doubt warns that not all deletes can be written to a topic. It may be called from any goroutine.
+func (f *Finder) Doubt(topic, message string) {
+	f.doubted.Store(topic, true)
+	f.warnings.Add(WarnMissing, topic, message, 1)
+}
+
+// Doubts reports whether Doubt was called for a topic.
+func (f *Finder) Doubts(topic string) bool {
+	_, found := f.doubted.Load(topic)
+	return found
 }
 
 func (f *Finder) send(ctx context.Context, rows Rows) bool {
@@ -176,7 +190,7 @@ func (f *Finder) read(ctx context.Context) error {
 	f.seed = maphash.MakeSeed()
 	for _, name := range slices.Sorted(maps.Keys(f.keys.Before)) {
 		if plans[name] == nil {
-			f.warnings.Add(WarnMissing, name, "the table of this topic has no key or no longer exists; no deletes are written for rows that were deleted while the connector was not streaming", 1)
+			f.Doubt(name, "the table of this topic has no key or no longer exists; no deletes are written for rows that were deleted while the connector was not streaming")
 			continue
 		}
 		if err := f.topic(ctx, cluster, plans[name], f.keys.Before[name]); err != nil {
@@ -241,7 +255,7 @@ func (f *Finder) topic(ctx context.Context, cluster *kafka.Cluster, plan *table.
 	}
 	for p := range mark.Ends {
 		if starts[int32(p)] > 0 {
-			f.warnings.Add(WarnMissing, plan.Topic, "the topic no longer has its first records; deletes may be missing for rows that were deleted while the connector was not streaming. Set cleanup.policy=compact, which keeps the latest record of each key", 1)
+			f.Doubt(plan.Topic, "the topic no longer has its first records; deletes may be missing for rows that were deleted while the connector was not streaming. Set cleanup.policy=compact, which keeps the latest record of each key")
 			break
 		}
 	}
@@ -259,6 +273,9 @@ func (f *Finder) readShard(ctx context.Context, cluster *kafka.Cluster, plan *ta
 		keys.most = maxKeyBytes
 	}
 	_, err := cluster.Replay(ctx, plan.Topic, ps, nil, func(p int32, rec *kafka.Record) error {
+		if rec.Key == nil && !f.Doubts(plan.Topic) && f.s.Filter.Skips('t') { // a truncate has no key either
+			f.Doubt(plan.Topic, "the topic has records without a key, from before its table had one; no deletes are written for their rows")
+		}
 		if rec.Key == nil || maphash.Bytes(f.seed, rec.Key)&(1<<bits-1) != low {
 			return nil
 		}

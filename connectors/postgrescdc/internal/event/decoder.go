@@ -40,14 +40,14 @@ func (d *Decoder) Handle(ctx context.Context, at lsn, data []byte) error {
 	case pgoutput.KindOrigin:
 		e.tx.origin, e.tx.originLSN = connect.String(d.m.Origin.Name), connect.Int64(int64(d.m.Origin.CommitLSN))
 	case pgoutput.KindRelation:
-		return e.Relations.Observe(ctx, relationOf(d.m.Relation), uint32(e.tx.txID), e.tx.commit)
+		return e.relation(ctx, relationOf(d.m.Relation))
 	case pgoutput.KindType: // the catalog has the same information
 	case pgoutput.KindInsert, pgoutput.KindUpdate, pgoutput.KindDelete:
 		if !e.tx.skip {
 			return d.row(ctx, kind, at, data)
 		}
 	case pgoutput.KindTruncate:
-		return d.truncate(at)
+		return e.truncate(d.m.Truncate.RelationIDs, at)
 	case pgoutput.KindMessage:
 		m := &d.m.Message
 		if !m.Transactional || !e.tx.skip {
@@ -112,16 +112,4 @@ func (d *Decoder) row(ctx context.Context, kind pgoutput.Kind, at lsn, data []by
 		what = offset.ChangeDelete
 	}
 	return d.e.row(ctx, what, at, &ev)
-}
-
-func (d *Decoder) truncate(at lsn) error {
-	if d.e.tx.skip {
-		return nil
-	}
-	for _, id := range d.m.Truncate.RelationIDs {
-		if err := d.e.truncate(id, at); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 )
 
@@ -50,6 +51,11 @@ type Emitter struct {
 	reselect *reselector
 	// Window is open while a chunk of an incremental snapshot is read.
 	Window *Window
+	// Witness, if set, learns what the stream shows about the tables.
+	Witness Witness
+	muted   mutedTables
+	// projected has the old and the new tuple of a member, with the columns of its table.
+	projected [2][]pgoutput.Column
 	// recent is a ring buffer with the IDs of the last transactions of the stream.
 	recent     [1024]uint32
 	recentNext int
@@ -141,8 +147,11 @@ func (e *Emitter) Use(b *connect.Batch) {
 }
 
 // Restart drops the state of an incomplete transaction, which the server sends again. Later offsets are
-// on the given timeline.
-func (e *Emitter) Restart(timeline int64) {
+// on the given timeline, and have the given insert-only publication.
+func (e *Emitter) Restart(timeline int64, inserts uint32) {
+	if e.Offset.Inserts != inserts { // the transaction may come with other changes, which are repeated rather than skipped
+		e.Offset.Inserts, e.Offset.Ordinal, e.Offset.Part = inserts, 0, 0
+	}
 	e.tx = transaction{offsetRange: -1}
 	if e.Offset.Timeline != timeline {
 		e.Relations.ClearBaseline()
@@ -319,7 +328,7 @@ func (e *Emitter) snapshotLSN(t *table.Plan) lsn {
 	if p.Finished != e.snapshotLSNs.of {
 		e.snapshotLSNs = snapshotLSNs{of: p.Finished, at: p.Finished.LSNs()}
 	}
-	return e.snapshotLSNs.at[t.Relation.ID]
+	return e.snapshotLSNs.at[t.Relation.Table()]
 }
 
 // runID identifies one run of a task. It is a UUID of version 7, so later runs sort after earlier ones.

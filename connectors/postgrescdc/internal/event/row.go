@@ -64,6 +64,9 @@ func (e *Emitter) row(ctx context.Context, what offset.Change, at lsn, ev *rowEv
 	if t != nil && len(t.Partitions) > 0 { // a tuple marked as full may have only the key of a partition's row
 		ev.full = false
 	}
+	if t != nil && t.Relation.Projection != nil {
+		ev.before, ev.after = project(&e.projected[0], t, ev.before), project(&e.projected[1], t, ev.after)
+	}
 	ev.complete()
 	if t != nil && t.Captured {
 		if e.Relations.CanConfirm(t, e.tx.commit) {
@@ -86,7 +89,7 @@ func (e *Emitter) row(ctx context.Context, what offset.Change, at lsn, ev *rowEv
 	if t == nil {
 		return fmt.Errorf("read %s at %s: relation %d: %w", what, at, ev.relation, errRelationUnknown)
 	}
-	if !t.Captured || e.tx.commit < e.snapshotLSN(t) {
+	if !t.Captured || e.tx.commit < e.snapshotLSN(t) || e.isMuted(t) {
 		return nil
 	}
 	if n := max(len(ev.before), len(ev.after)); n > len(t.Columns) && !t.SignalTable {
@@ -205,27 +208,6 @@ func (e *Emitter) delete(t *table.Plan, ev *rowEvent) error {
 func tombstone(r, of *connect.Record, t *table.Plan, key rowKey) {
 	r.Topic, r.Headers = t.Topic, of.Headers
 	r.KeySchema, r.Key = key.schema, key.value
-}
-
-// truncate handles one table of a TRUNCATE. Each table counts as a change.
-func (e *Emitter) truncate(relation uint32, at lsn) error {
-	if !e.beginChange(offset.ChangeTruncate, at) {
-		return nil
-	}
-	defer e.endChange()
-	t := e.Relations.Plans[relation]
-	if t == nil {
-		return fmt.Errorf("read TRUNCATE at %s: relation %d: %w", at, relation, errRelationUnknown)
-	}
-	if e.Window != nil {
-		e.Window.Stale = true
-	}
-	if !t.Captured || e.tx.commit < e.snapshotLSN(t) || e.s.Filter.Skips('t') {
-		return nil
-	}
-	r := e.record(rowSize, true)
-	e.fillChange(r, t, opTruncate, connect.Null(), connect.Null(), rowKey{}, nil, decoded{})
-	return nil
 }
 
 // fillChange fills in the record of a change from the stream, with its headers.

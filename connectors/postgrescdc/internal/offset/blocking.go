@@ -25,6 +25,10 @@ type BlockingRequest struct {
 	// Finished are the tables that have been read. Older offsets have their names in Done instead.
 	Finished *FinishedTables `json:"finished,omitempty"`
 	Done     []string        `json:"done,omitempty"`
+	// Begun is the name of the table that has been read in part.
+	Begun string `json:"begun,omitempty"`
+	// Due are the rows to read if no signal has requested them. Tables then has their names.
+	Due []Due `json:"due,omitempty"`
 }
 
 // text returns the member of the offset.
@@ -80,7 +84,7 @@ func (n *Blocking) stop(d *signalData) *Blocking {
 func (n *Blocking) AfterTable(table server.CapturedTable) *Blocking {
 	next := &Blocking{Requests: slices.Clone(n.Requests)}
 	first := &next.Requests[0]
-	first.Finished = first.Finished.with(table.ID, 0)
+	first.Finished, first.Begun = first.Finished.with(table.ID, 0), ""
 	return next
 }
 
@@ -94,7 +98,7 @@ func (n *Blocking) AfterRequest() *Blocking {
 
 // Equal reports whether q and o are the same request, regardless of progress.
 func (q *BlockingRequest) Equal(o *BlockingRequest) bool {
-	return q.ID == o.ID && slices.Equal(q.Tables, o.Tables) && slices.Equal(q.Conditions, o.Conditions)
+	return q.ID == o.ID && slices.Equal(q.Tables, o.Tables) && slices.Equal(q.Conditions, o.Conditions) && slices.Equal(q.Due, o.Due)
 }
 
 // Choose returns the captured tables that are still to be read, and the expressions that match no table.

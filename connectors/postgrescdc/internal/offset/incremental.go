@@ -77,8 +77,10 @@ type IncrementalTable struct {
 	Pattern bool   `json:"pattern,omitempty"`
 	// Conditions are filters for some of the tables that match a pattern; Filter is for the others.
 	Conditions []Condition `json:"conditions,omitempty"`
-	// New reports that the table is added to the publication only when it is read.
-	New bool `json:"new,omitempty"`
+	// New reports that the rows are due, and not requested by a signal. Table and Member are then those of Due.
+	New    bool   `json:"new,omitempty"`
+	Table  uint32 `json:"table,omitempty"`
+	Member uint32 `json:"member,omitempty"`
 	// Interrupted reports that the table belongs to an interrupted initial snapshot, which is complete only
 	// when the table has been read. Signals cannot stop it.
 	Interrupted bool `json:"begun,omitempty"`
@@ -100,6 +102,9 @@ func parseIncremental(text string) (*Incremental, error) {
 	}
 	return n, nil
 }
+
+// IsPaused reports whether a signal has paused reading. n may be nil.
+func (n *Incremental) IsPaused() bool { return n != nil && n.Paused }
 
 // Active reports whether there are tables to read or patterns to resolve now.
 func (n *Incremental) Active() bool { return n != nil && (!n.Paused || n.UnresolvedPattern() >= 0) }
@@ -129,7 +134,9 @@ func (n *Incremental) ResolvePattern(found []IncrementalTable) *Incremental {
 		next.fromBeginning()
 	}
 	for _, t := range slices.Concat(n.Tables[:at], found, n.Tables[at+1:]) {
-		if !slices.ContainsFunc(next.Tables, func(o IncrementalTable) bool { return o.Name == t.Name && !o.Pattern && o.Interrupted == t.Interrupted }) {
+		if !slices.ContainsFunc(next.Tables, func(o IncrementalTable) bool {
+			return o.Name == t.Name && !o.Pattern && o.Interrupted == t.Interrupted && o.New == t.New && o.Member == t.Member
+		}) {
 			next.Tables = append(next.Tables, t)
 		}
 	}
@@ -213,7 +220,9 @@ func (n *Incremental) Resume(interrupted []server.CapturedTable) *Incremental {
 }
 
 // Is reports whether t is the given captured table.
-func (t IncrementalTable) Is(c server.CapturedTable) bool { return t.Name == c.Name.String() }
+func (t IncrementalTable) Is(c server.CapturedTable) bool {
+	return t.Name == c.Name.String() && (t.Table == 0 || t.Table == c.ID)
+}
 
 // HasInterrupted reports whether tables of an interrupted initial snapshot remain.
 func (n *Incremental) HasInterrupted() bool {

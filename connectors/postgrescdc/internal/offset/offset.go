@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 )
 
 // Members of the source partition and of the offset. Those without the prefix connectd_ have the names
@@ -44,8 +43,11 @@ const (
 	memberBlocking      = "connectd_blocking"
 	memberChannels      = "connectd_signals"
 	memberNotifications = "connectd_notifications"
-	memberPublished     = "connectd_publication"
+	memberLacking       = "connectd_lacking"
+	memberInserts       = "connectd_inserts"
 	memberStale         = "connectd_stale_keys"
+	// MemberLedger has Offset.Ledger.
+	MemberLedger = "connectd_tables"
 )
 
 // lsn is a position in the WAL.
@@ -102,8 +104,10 @@ type Offset struct {
 	// Channels has the positions of the signal channels other than the signal table; nil if none has
 	// had a signal.
 	Channels *Channels
-	// Published is the state of the publication that the task last saw; nil if it does not track one.
-	Published *server.PublicationState
+	// Ledger is the text of the coverage.Ledger; "" in offsets of Debezium and of older versions.
+	Ledger string
+	// Inserts is the OID of the insert-only publication that the stream reads from here on, 0 for none.
+	Inserts uint32
 	// Schemas are the table schemas in the schema-change topic; nil without such a topic.
 	Schemas *TableSchemas
 	// Stale is the progress of writing deletes for keys without rows; nil if there is nothing to do.
@@ -192,7 +196,21 @@ func (p Offset) Value() connect.Value {
 	number(memberTimeline, p.Timeline)
 	p.writeTables(text)
 	p.writeSignals(text)
-	return connect.Map(m)
+	if p.Inserts != 0 {
+		number(memberInserts, int64(p.Inserts))
+	}
+	return connect.Map(p.appendPacked(m))
+}
+
+// appendPacked appends the members that are compressed already.
+func (p *Offset) appendPacked(m []connect.MapEntry) []connect.MapEntry {
+	if p.Ledger != "" {
+		m = append(m, connect.MapEntry{Key: connect.String(MemberLedger), Value: connect.String(p.Ledger)})
+	}
+	if p.Lacking != nil {
+		m = append(m, connect.MapEntry{Key: connect.String(memberLacking), Value: connect.String(p.Lacking.packed)})
+	}
+	return m
 }
 
 // writeTables writes the progress of snapshots and the reported table schemas.
@@ -205,9 +223,6 @@ func (p *Offset) writeTables(text func(name, s string)) {
 	}
 	if p.Schemas != nil {
 		text(memberTableSchemas, p.Schemas.text())
-	}
-	if p.Published != nil {
-		text(memberPublished, p.Published.Text())
 	}
 	if p.Stale != nil {
 		text(memberStale, p.Stale.text())
@@ -234,6 +249,8 @@ func (p *Offset) writeSignals(text func(name, s string)) {
 type members struct {
 	v   connect.Value
 	err error
+	// progressOnly skips the members that a commit does not need.
+	progressOnly bool
 }
 
 func (o *members) number(name string) (int64, bool) {
@@ -290,15 +307,20 @@ func (o *members) fail(name, want string, v connect.Value) {
 }
 
 // Parse parses an offset of connectd or of Debezium.
-func Parse(v connect.Value) (Offset, error) {
+func Parse(v connect.Value) (Offset, error) { return parse(v, false) }
+
+// ParseProgress is Parse without Lacking, which may be long.
+func ParseProgress(v connect.Value) (Offset, error) { return parse(v, true) }
+
+func parse(v connect.Value, progressOnly bool) (Offset, error) {
 	if v.Kind() != connect.KindMap {
 		return Offset{}, fmt.Errorf("read stored offset: it must be a map, but is %s", v.Kind())
 	}
-	o := &members{v: v}
+	o := &members{v: v, progressOnly: progressOnly}
 	p := Offset{
 		LSN: o.lsn(memberLSN), LastCommit: o.lsn(memberLSNCommit),
 		Commit: o.lsn(memberCommit), Message: o.lsn(memberMessage),
-		System: o.text(memberSystem),
+		System: o.text(memberSystem), Ledger: o.text(MemberLedger), Inserts: uint32(o.lsn(memberInserts)),
 	}
 	if own, there := o.number(memberLastCommit); there {
 		p.LastCommit = lsn(own)
@@ -358,10 +380,12 @@ func (p *Offset) readRequests(o *members) {
 		p.Channels = &Channels{}
 		return json.Unmarshal([]byte(text), p.Channels)
 	})
-	read(memberPublished, func(text string) error {
-		p.Published = &server.PublicationState{}
-		return json.Unmarshal([]byte(text), p.Published)
-	})
+	if !o.progressOnly {
+		read(memberLacking, func(text string) (err error) {
+			p.Lacking, err = parseLacking(text)
+			return err
+		})
+	}
 	read(memberNotifications, func(text string) (err error) {
 		p.Pending, err = parseNotifications(text)
 		return err
@@ -391,15 +415,6 @@ func (p *Offset) adoptDebezium() {
 	}
 	p.FromDebezium = true
 	p.Events = max(p.Events, 1)
-}
-
-// SeenPublication returns the state of the publication in a stored offset; nil if there is none. p may
-// be nil.
-func (p *Offset) SeenPublication() *server.PublicationState {
-	if p == nil {
-		return nil
-	}
-	return p.Published
 }
 
 // Check returns an error if a task could not start from a position.

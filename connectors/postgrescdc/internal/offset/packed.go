@@ -25,7 +25,7 @@ func packMember(text string) string {
 	if len(text) < packFrom {
 		return text
 	}
-	return packedMark + deflated([]byte(text))
+	return packedMark + Deflated([]byte(text))
 }
 
 func unpackMember(text string) (string, error) {
@@ -33,12 +33,12 @@ func unpackMember(text string) (string, error) {
 	if !is {
 		return text, nil
 	}
-	b, err := inflated(packed)
+	b, err := Inflated(packed)
 	return string(b), err
 }
 
-// deflated compresses bytes and encodes them in base64.
-func deflated(raw []byte) string {
+// Deflated compresses bytes and encodes them in base64.
+func Deflated(raw []byte) string {
 	var b bytes.Buffer
 	w, _ := flate.NewWriter(&b, flate.BestSpeed) // fails only for invalid levels
 	_, _ = w.Write(raw)                          // never fails in memory
@@ -50,7 +50,8 @@ func deflated(raw []byte) string {
 // 100,000 tables. A longer one is an error, because a truncated one would lack tables.
 const maxPacked = 16 << 20
 
-func inflated(text string) ([]byte, error) {
+// Inflated undoes Deflated.
+func Inflated(text string) ([]byte, error) {
 	b, err := base64.RawStdEncoding.DecodeString(text)
 	if err != nil {
 		return nil, err

@@ -66,19 +66,18 @@ func TestOldOffsetsWithManyTables(t *testing.T) {
 // fit into a record of 1 MiB.
 func TestOffsetsWithManyNames(t *testing.T) {
 	t.Parallel()
-	p := Offset{End: 10, LSN: 10, Published: &server.PublicationState{Publication: 1}}
+	p := Offset{End: 10, LSN: 10}
 	p.Incremental = &Incremental{}
 	for i := range 16000 {
 		name := fmt.Sprintf("tenant_%d.a_table_whose_name_has_nearly_all_63_letters_%d", i/40, i*i)
 		p.Incremental.Tables = append(p.Incremental.Tables, IncrementalTable{Name: name, New: true})
-		p.Published.Added = append(p.Published.Added, name)
 	}
 	offset := p.Value()
 	if n := len(connecttest.Text(offset)); n > 500_000 {
 		t.Errorf("the offset has %d bytes", n)
 	}
 	again, err := Parse(offset)
-	if err != nil || again.Incremental.text() != p.Incremental.text() || again.Published.Text() != p.Published.Text() {
+	if err != nil || !slices.EqualFunc(again.Incremental.Tables, p.Incremental.Tables, func(a, b IncrementalTable) bool { return a.Name == b.Name }) {
 		t.Errorf("other tables come back: %v", err)
 	}
 	for _, text := range []string{packedMark + "?", packedMark + "AAAA"} {

@@ -20,9 +20,11 @@ const (
 	SignalPause   = "pause-snapshot"
 	SignalResume  = "resume-snapshot"
 	SignalLog     = "log"
+	// SignalDismiss is connectd's own. It ends the warnings about gaps and stopped snapshots of tables.
+	SignalDismiss = "dismiss-gap"
 )
 
-var signalTypes = []string{SignalExecute, SignalStop, SignalPause, SignalResume, SignalLog}
+var signalTypes = []string{SignalExecute, SignalStop, SignalPause, SignalResume, SignalLog, SignalDismiss}
 
 // unsupportedSignals are signal types of Debezium 3.7 that are for other connectors or internal, with
 // the reason why they are not supported.
@@ -51,6 +53,7 @@ const MaxSignalBytes = 64 << 10
 type Requests struct {
 	Incremental *Incremental
 	Blocking    *Blocking
+	Lacking     *Lacking
 	// Pending are the notifications that are still to be sent.
 	Pending *Notifications
 }
@@ -101,7 +104,7 @@ func checkSignalType(kind string) error {
 
 // check validates the members and fills in the snapshot type.
 func (d *signalData) check(kind string) error {
-	if kind != SignalExecute && kind != SignalStop {
+	if kind != SignalExecute && kind != SignalStop && kind != SignalDismiss {
 		return nil
 	}
 	d.Type = strings.ToLower(strings.TrimSpace(d.Type))
@@ -151,9 +154,12 @@ func (r Requests) Apply(s connect.Signal) (next Requests, message string, err er
 	case SignalStop:
 		if d.Type == executeBlocking {
 			next.Blocking = r.Blocking.stop(d)
-			break
+		} else {
+			next.Incremental = r.Incremental.stop(d)
 		}
-		next.Incremental = r.Incremental.stop(d)
+		next = r.keepStopped(next)
+	case SignalDismiss:
+		next.Lacking = r.Lacking.dismiss(d)
 	case SignalPause, SignalResume:
 		next.Incremental = r.Incremental.pause(s.Type == SignalPause)
 	case SignalLog:

@@ -33,8 +33,8 @@ func TestSignals(t *testing.T) {
 		{"a surrogate key", "", SignalExecute, `{"data-collections":["public.a"],"surrogate-key":"x"}`, ``, `read data of signal execute-snapshot: surrogate-key is not supported: tables are read by their primary key`},
 		{"an invalid expression", "", SignalStop, `{"data-collections":["(a"]}`, ``, "read data of signal stop-snapshot: '(a' is not a valid regular expression: unclosed group at `(a`"},
 		{"long data", "", SignalLog, `{"message":"` + strings.Repeat("x", MaxSignalBytes) + `"}`, ``, "read data of signal log: it has 65550 bytes, limit 65536"},
-		{"unknown", ``, "dance", ``, ``, `read signal: unknown type "dance", must be one of execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, log`},
-		{"a typo", ``, "execute-snapshots", ``, ``, `read signal: unknown type "execute-snapshots", must be one of execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, log; did you mean execute-snapshot?`},
+		{"unknown", ``, "dance", ``, ``, `read signal: unknown type "dance", must be one of execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, log, dismiss-gap`},
+		{"a typo", ``, "execute-snapshots", ``, ``, `read signal: unknown type "execute-snapshots", must be one of execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, log, dismiss-gap; did you mean execute-snapshot?`},
 		{"of another connector", ``, "set-binlog-position", ``, ``, `read signal: type "set-binlog-position" is not supported: there is no binary log; alter the connector's offset while it is stopped`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

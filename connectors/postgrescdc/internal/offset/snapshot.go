@@ -239,11 +239,11 @@ func packIDs(ids []uint32) string {
 		raw = binary.AppendUvarint(raw, uint64(ids[i]-last))
 		last = ids[i]
 	}
-	return deflated(raw)
+	return Deflated(raw)
 }
 
 func unpackIDs(text string) ([]uint32, error) {
-	raw, err := inflated(text)
+	raw, err := Inflated(text)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,8 @@ import "encoding/json"
 type StaleKeys struct {
 	// Before has the end offsets of the topics from before the snapshot, by topic.
 	Before map[string]TopicMark `json:"before"`
+	// Repairs are the names of tables with gaps that are read in chunks for this; nil after a snapshot of all tables.
+	Repairs []string `json:"repairs,omitempty"`
 	// Written reports that all rows have been written. The stream waits until the deletes are written too.
 	Written bool `json:"written,omitempty"`
 	// Open is the key whose delete was written without its tombstone yet, and Topic its topic.

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
@@ -62,15 +63,20 @@ func Probe(ctx context.Context, c connect.Config) connect.ConfigErrors {
 		return connect.ConfigErrors{hostError(s, validating+connectText(s, err))}
 	}
 	errs = p.probe()
-	if s.Runtime.MaxTables == 0 || s.Runtime.TooManyTables != "fail" {
+	if p.server.Version < oldestServer {
 		return errs
 	}
-	tables, err := server.CapturedTables(ctx, s, conn.PgConn())
+	survey, err := coverage.Take(ctx, s, conn)
 	if err != nil {
 		return append(errs, hostError(s, validating+connectText(s, err)))
 	}
-	if len(tables) > s.Runtime.MaxTables {
-		errs = append(errs, *settings.Invalid("guardrail.collections.max", strconv.Itoa(s.Runtime.MaxTables), fmt.Sprintf("%d tables are captured", len(tables)), "narrow the filters, or raise the limit"))
+	if n, most := len(survey.Tables), s.Runtime.MaxTables; most > 0 && n > most && s.Runtime.TooManyTables == "fail" {
+		errs = append(errs, *settings.Invalid("guardrail.collections.max", strconv.Itoa(most), fmt.Sprintf("%d tables are captured", n), "narrow the filters, or raise the limit"))
+	}
+	for _, c := range survey.Unmatched() {
+		if c.Key != "" {
+			errs = append(errs, connect.ConfigError{Key: c.Key, Warning: true, Text: fmt.Sprintf("%q: %s matches no table: %s", c.Key, c.Subject, c.Why)})
+		}
 	}
 	return errs
 }

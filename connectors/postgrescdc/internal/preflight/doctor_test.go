@@ -82,7 +82,7 @@ func TestDoctor(t *testing.T) {
 			"warning: tables have no replica identity: public.a\n  while they are published, every UPDATE", "\n    ALTER TABLE \"public\".\"a\" REPLICA IDENTITY FULL;\n",
 			"warning: tables have no key: public.a\n", ": errors: 0, warnings: 2\n", "database " + g.db + ", user " + g.role}},
 		{"fatal", []string{"publication.name", "other", "publication.autocreate.mode", "disabled"}, true, []string{
-			"error: the publication other does not exist\n", "\n    CREATE PUBLICATION \"other\" FOR TABLE \"public\".\"a\" WITH (publish = 'insert, update, delete');\n", ": errors: 1, warnings: 2\n"}},
+			"error: the publication other does not exist\n", "\n    CREATE PUBLICATION \"other_inserts\" FOR TABLE \"public\".\"a\" WITH (publish = 'insert, truncate');\n", ": errors: 1, warnings: 2\n"}},
 		{"configuration", []string{"snapshot.mode", "bogus", "database.port", "x"}, true, []string{
 			"error: database.port\n", "error: snapshot.mode\n  The 'snapshot.mode' value is invalid", "the configuration: errors: 2, warnings: 0\n"}},
 		{"no server", []string{"database.hostname", "127.0.0.1", "database.port", closedPort(t)}, true, []string{"error: cannot connect to database " + g.db + " at 127.0.0.1:", "refused"}},

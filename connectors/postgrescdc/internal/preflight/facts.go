@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
@@ -110,8 +111,14 @@ func inspect(ctx context.Context, conn *pgx.Conn, s *settings.Settings) (*inspec
 func (p *inspection) pooled(conn *pgx.Conn) bool { return int64(conn.PgConn().PID()) != p.server.PID }
 
 func (p *inspection) loadPublication(ctx context.Context, conn *pgx.Conn) (err error) {
-	p.publication, err = server.FindPublication(ctx, conn, p.server.Version, p.s.Publication.Name)
-	return err
+	if p.publication, err = server.FindPublication(ctx, conn, p.s.Publication.Name); err != nil {
+		return err
+	}
+	if p.survey, err = coverage.Take(ctx, p.s, conn); err != nil {
+		return err
+	}
+	p.createSQL = p.survey.AsStarted()
+	return nil
 }
 
 // tableFacts describes a table or a partitioned table.
@@ -132,7 +139,7 @@ type tableFacts struct {
 	IdentityIndex     []string // columns of the index that is the replica identity
 	Candidate         string   // a unique index that could be the replica identity, "" for none
 	CandidateColumns  []string
-	Published         bool // whether it is in the publication
+	Published         bool // whether it is in the publication once the task has started
 	ColumnList        []string
 	FilterColumns     []string // columns that the row filter uses
 	Columns           []columnFacts
@@ -223,17 +230,9 @@ func (p *inspection) loadTables(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	all, err := server.Many[struct{ OID uint32 }](ctx, conn, server.PublishedTablesSQL+name)
-	if err != nil {
-		return err
-	}
-	there := make(map[uint32]bool, len(all))
-	for _, o := range all {
-		there[o.OID] = true
-	}
 	for i := range tables {
 		t := &tables[i]
-		t.Published = t.Published || there[t.OID]
+		t.Published = p.survey.Publishes(t.OID) != 0
 		t.Captured = p.s.Filter.Table(t.Schema, t.Name)
 		if rule, err := p.s.Publication.Identity(t.Schema, t.Name); err != nil {
 			p.fatal(err.Error(), "the replica identity of the table cannot be determined", "")

@@ -54,11 +54,6 @@ func (p *inspection) extendsPublication() bool {
 	return p.s.Publication.Autocreate != "disabled" && (p.publication == nil || p.publication.Managed() && p.publication.Owned)
 }
 
-// needsGenerated reports whether the publication must include stored generated columns.
-func (p *inspection) needsGenerated() bool {
-	return slices.ContainsFunc(p.tables, func(t *tableFacts) bool { return p.generated[t.OID].Stored && p.willBePublished(t) })
-}
-
 // checkGeneratedIdentities finds tables whose replica identity has generated columns, so that UPDATE and
 // DELETE fail in the application, now or as soon as the tables are published.
 func (p *inspection) checkGeneratedIdentities() {
@@ -68,16 +63,7 @@ func (p *inspection) checkGeneratedIdentities() {
 	const why = "while the table is published, every UPDATE and DELETE of it fails in the application: replica identity must not contain unpublished generated columns"
 	var stored []string
 	for _, t := range p.tables {
-		g := p.generated[t.OID]
-		if !p.willBePublished(t) || t.ColumnList != nil {
-			continue
-		}
-		if g.Virtual {
-			p.findings = append(p.findings, Finding{
-				What: "the replica identity of " + t.name().String() + " has a virtual generated column", Fatal: !t.Published && !p.resumes(),
-				Why: why + ". Virtual generated columns cannot be published" + p.withoutVirtual(t), SQL: keyIdentitySQL(t),
-			})
-		} else if g.Stored {
+		if t.Published && t.ColumnList == nil && p.generated[t.OID].Stored {
 			stored = append(stored, t.name().String())
 		}
 	}
@@ -89,32 +75,8 @@ func (p *inspection) checkGeneratedIdentities() {
 	}
 }
 
-// withoutVirtual returns the fix for a virtual generated column where SQL alone is not enough.
-func (p *inspection) withoutVirtual(t *tableFacts) string {
-	switch {
-	case t.wanted.Identity == "FULL":
-		return "; remove the table from replica.identity.autoset.values"
-	case keyIdentitySQL(t) == "":
-		return "; add a primary key, drop the column, or exclude the table with table.exclude.list"
-	}
-	return ""
-}
-
 func generatedSQL(publication string) string {
 	return "ALTER PUBLICATION " + settings.QuoteIdent(publication) + " SET (" + server.PublishGeneratedOption + ");"
-}
-
-// keyIdentitySQL returns the SQL that makes a key the replica identity; "" if no key is suitable.
-func keyIdentitySQL(t *tableFacts) string {
-	switch {
-	case t.wanted.Identity != "":
-		return ""
-	case len(t.Primary) > 0 && !t.Deferrable:
-		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY DEFAULT;"
-	case t.Candidate != "":
-		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY USING INDEX " + settings.QuoteIdent(t.Candidate) + ";"
-	}
-	return ""
 }
 
 // fullIdentitySQL returns the SQL that sets REPLICA IDENTITY FULL without breaking the application's

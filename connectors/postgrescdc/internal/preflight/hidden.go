@@ -76,7 +76,7 @@ func (p *inspection) matchColumns(re *javaregex.Pattern) (matches bool, meant st
 
 // exposedPartitions returns the columns of partitions that a list matches only under the name of their root.
 func (p *inspection) exposedPartitions(list pattern.List) (exposed []string) {
-	if len(list) == 0 || p.s.Publication.ViaRoot {
+	if len(list) == 0 || p.survey.ViaRoot() {
 		return nil
 	}
 	roots := map[uint32]string{}

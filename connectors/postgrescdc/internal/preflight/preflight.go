@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
@@ -26,9 +27,6 @@ type Finding struct {
 	Note bool
 	// Kind is that of the warning that a task has for as long as the finding holds; empty if it only logs it at its start.
 	Kind string
-	// Missing is the kind of the task's warning while some changes are not streamed because of this;
-	// empty if none are missing.
-	Missing string
 }
 
 // Check runs all checks and changes nothing. conn is an SQL connection of the connector's
@@ -69,9 +67,9 @@ func (p *inspection) check() {
 	p.checkPrivileges()
 	p.checkCaptured()
 	p.checkPublication()
-	p.as(warnPublication, p.checkPublishedParts)
-	p.checkIdentities()
-	p.checkGeneratedIdentities()
+	p.checkCoverage()
+	p.as(warnIdentity, p.checkIdentities)
+	p.as(warnIdentity, p.checkGeneratedIdentities)
 	p.as(warnKeys, p.checkKeySetting)
 	p.checkGeneratedKeys()
 	p.as(warnKeys, p.checkListedKeys)
@@ -85,9 +83,13 @@ type inspection struct {
 	server      serverFacts
 	slot        *server.SlotState // nil if there is none
 	publication *server.Publication
-	blockers    []blocker
-	tables      []*tableFacts // all tables that filters can match, by name
-	findings    []Finding
+	// survey has the tables and publications as they will be once the task has started. createSQL creates the
+	// publications if they do not exist.
+	survey    *coverage.Survey
+	createSQL string
+	blockers  []blocker
+	tables    []*tableFacts // all tables that filters can match, by name
+	findings  []Finding
 	// generated has the tables whose replica identity has generated columns, and withoutGenerated
 	// the publications that lack stored generated columns of a table; both from version 18 on.
 	generated        map[uint32]server.GeneratedIdentity
@@ -107,11 +109,6 @@ func (p *inspection) temporary(what, why, sql string) {
 
 func (p *inspection) warn(what, why, sql string) {
 	p.findings = append(p.findings, Finding{What: what, Why: why, SQL: sql})
-}
-
-// lacks is warn for changes that are not streamed; the warning stays while the task runs.
-func (p *inspection) lacks(kind, what, why, sql string) {
-	p.findings = append(p.findings, Finding{What: what, Why: why, SQL: sql, Missing: kind})
 }
 
 // captured calls fn for each captured table.

@@ -4,30 +4,15 @@ package preflight
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
-	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
 )
 
-// checkCaptured finds filters that match nothing, and captured tables that cannot be streamed.
+// checkCaptured checks the number of captured tables, and the settings that name them.
 func (p *inspection) checkCaptured() {
-	var all, unlogged, fixes []string
-	p.captured(func(t *tableFacts) {
-		all = append(all, t.name().String())
-		if t.Persistence == "u" {
-			unlogged = append(unlogged, t.name().String())
-			fixes = append(fixes, "ALTER TABLE "+t.name().SQL()+" SET LOGGED;")
-		}
-	})
-	if len(all) == 0 {
-		p.warn("no table is captured", "the filters match no table of the database "+p.s.Server.Database, "")
-	}
-	if len(unlogged) > 0 {
-		p.lacks(server.MissingUnlogged, "tables are unlogged: "+server.Listed(unlogged), "their changes are not written to the WAL and not streamed; only snapshots read their rows", strings.Join(fixes, "\n"))
-	}
+	all := p.survey.Tables
 	if most := p.s.Runtime.MaxTables; p.start == nil && most > 0 && len(all) > most { // a start counts by itself
 		p.findings = append(p.findings, Finding{
 			What: fmt.Sprintf("%d tables are captured, but guardrail.collections.max is %d", len(all), most), Why: "narrow the filters, or raise the limit",
@@ -36,15 +21,9 @@ func (p *inspection) checkCaptured() {
 	}
 	p.checkLocks(len(all))
 	if p.s.Topics.HeartbeatSQL != "" && p.s.Topics.HeartbeatInterval <= 0 {
-		p.warn("heartbeat.action.query is not run", "heartbeats are disabled; set heartbeat.interval.ms", "")
+		p.alert(warnServer, "heartbeat.action.query is not run", "heartbeats are disabled; set heartbeat.interval.ms", "")
 	}
 	p.checkSignals()
-	for _, re := range p.s.Filter.TableIn {
-		matches := func(t *tableFacts) bool { return re.MatchString(t.name().String()) }
-		if !slices.ContainsFunc(p.tables, matches) {
-			p.warn("table.include.list has an expression that matches no table: "+pattern.Written(re), "check the spelling; a table created later is captured from then on", "")
-		}
-	}
 }
 
 // checkLocks compares the number of tables with what one transaction can lock.
@@ -88,13 +67,11 @@ func (p *inspection) checkPublication() {
 	case p.server.Standby:
 		return
 	case pub == nil && mode == "disabled":
-		p.fatal("the publication "+name+" does not exist", "publication.autocreate.mode is disabled, so the connector does not create it", p.createPublicationSQL())
+		p.fatal("the publication "+name+" does not exist", "publication.autocreate.mode is disabled, so the connector does not create it", p.createSQL)
 	case pub == nil && mode == "all_tables" && !p.server.Superuser:
-		p.fatal("the publication "+name+" does not exist, and the user "+p.server.User+" may not create it", "only a superuser can create a publication for all tables; have one run the SQL", p.createPublicationSQL())
+		p.fatal("the publication "+name+" does not exist, and the user "+p.server.User+" may not create it", "only a superuser can create a publication for all tables; have one run the SQL", p.createSQL)
 	case pub == nil:
 		p.checkMayCreate()
-	default:
-		p.checkContents(pub, mode)
 	}
 }
 
@@ -108,7 +85,7 @@ func (p *inspection) checkMayCreate() {
 		return
 	}
 	if foreign := p.foreign(func(t *tableFacts) bool { return t.Captured && t.Persistence == "p" }); len(foreign) > 0 {
-		p.fatal("the user "+p.server.User+" does not own "+server.Listed(foreign), "only its owner can add a table to a publication; have a superuser run the SQL", p.createPublicationSQL())
+		p.fatal("the user "+p.server.User+" does not own "+server.Listed(foreign), "only its owner can add a table to a publication; have a superuser run the SQL", p.createSQL)
 	}
 }
 
@@ -121,103 +98,4 @@ func (p *inspection) foreign(which func(*tableFacts) bool) []string {
 		}
 	}
 	return out
-}
-
-// checkContents compares a publication with what is captured.
-func (p *inspection) checkContents(pub *server.Publication, mode string) {
-	var missing, sql []string
-	p.captured(func(t *tableFacts) {
-		if !pub.AllTables && !t.Published && !p.underRoot(t, pub) && !p.overLeaves(t, pub) && t.Persistence == "p" {
-			missing = append(missing, t.name().String())
-			sql = append(sql, t.name().SQL())
-		}
-	})
-	add := server.AddTablesSQL(p.s.Publication.Name, sql)
-	if mode == "filtered" && !pub.Managed() && !pub.Standby && len(missing) > 0 {
-		p.findings = append(p.findings, Finding{
-			What: "the publication " + p.s.Publication.Name + " lacks " + server.Listed(missing),
-			Why:  "it was not created by a connector and may have other subscribers, so the connector does not change it; the second statement lets connectors add tables from now on. Alternatively, choose another publication.name",
-			SQL:  add + "\n" + server.ManageSQL(p.s.Publication.Name) + ";", Fatal: !p.resumes(),
-		})
-		return
-	}
-	lacks := func(t *tableFacts) bool { return t.Captured && slices.Contains(missing, t.name().String()) }
-	foreign := p.foreign(lacks)
-	switch {
-	case len(missing) == 0 || mode == "no_tables":
-	case mode == "filtered" && pub.Owned && len(foreign) == 0:
-		// The connector adds them at its start.
-	case mode == "filtered":
-		p.findings = append(p.findings, Finding{
-			What: "the publication " + p.s.Publication.Name + " lacks " + server.Listed(missing),
-			Why:  "the user " + p.server.User + " does not own all of them, so the connector cannot add them; have a superuser run the SQL",
-			SQL:  add, Fatal: !p.resumes(),
-		})
-	default:
-		p.lacks(server.MissingTables, "the publication "+p.s.Publication.Name+" lacks captured tables: "+server.Listed(missing), "their changes are not streamed; publication.autocreate.mode is "+mode, add)
-	}
-}
-
-// underRoot reports whether changes of a partition are published under its root.
-func (p *inspection) underRoot(t *tableFacts, pub *server.Publication) bool {
-	return t.Root != 0 && slices.ContainsFunc(p.tables, func(r *tableFacts) bool { return r.OID == t.Root && r.Published }) || t.Leaf && pub.ViaRoot
-}
-
-// overLeaves reports whether t is a partition root whose changes are published under the names of its
-// partitions: the root itself is then not listed as published.
-func (p *inspection) overLeaves(t *tableFacts, pub *server.Publication) bool {
-	return t.Kind == "p" && !pub.ViaRoot && slices.ContainsFunc(p.tables, func(l *tableFacts) bool { return l.Root == t.OID && l.Published })
-}
-
-// checkPublishedParts finds operations and partitions that are not published or not captured.
-func (p *inspection) checkPublishedParts() {
-	pub, name := p.publication, settings.QuoteIdent(p.s.Publication.Name)
-	if pub == nil {
-		return
-	}
-	var wanted, missing []string
-	for _, o := range server.Operations {
-		if skips := p.s.Filter.Skips(o.Op); !skips || o.In(pub) {
-			wanted = append(wanted, o.Verb)
-			if !o.In(pub) {
-				missing = append(missing, o.Verb)
-			}
-		}
-	}
-	if len(missing) > 0 && !p.extendsPublication() {
-		p.lacks(server.MissingOperations, "the publication "+p.s.Publication.Name+" does not publish "+strings.Join(missing, ", "), "skipped.operations does not skip them, but they are never streamed",
-			"ALTER PUBLICATION "+name+" SET (publish = '"+strings.Join(wanted, ", ")+"');")
-	}
-	var roots []string
-	p.captured(func(t *tableFacts) {
-		leaves := func(l *tableFacts) bool { return l.Root == t.OID && l.Kind == "r" && !l.Captured }
-		if t.Kind == "p" && slices.ContainsFunc(p.tables, leaves) {
-			roots = append(roots, t.name().String())
-		}
-	})
-	if len(roots) > 0 && !pub.ViaRoot && p.server.Version >= 130000 {
-		p.lacks(server.MissingPartitions, "partitions of captured tables are not captured: "+server.Listed(roots), "the publication "+p.s.Publication.Name+" publishes changes under the name of the partition, and the filters do not match all partitions",
-			"ALTER PUBLICATION "+name+" SET (publish_via_partition_root = true);")
-	}
-}
-
-// createPublicationSQL returns the statements that the connector itself would run.
-func (p *inspection) createPublicationSQL() string {
-	sql, more := "CREATE PUBLICATION "+settings.QuoteIdent(p.s.Publication.Name), ""
-	switch p.s.Publication.Autocreate {
-	case "all_tables":
-		sql += " FOR ALL TABLES"
-	case "filtered", "disabled":
-		var tables []string
-		p.captured(func(t *tableFacts) {
-			if t.Persistence == "p" {
-				tables = append(tables, t.name().SQL())
-			}
-		})
-		if n := min(len(tables), server.TablesPerStatement); n > 0 {
-			sql += " FOR TABLE " + strings.Join(tables[:n], ", ")
-			more = "\n" + server.AddTablesSQL(p.s.Publication.Name, tables[n:])
-		}
-	}
-	return strings.TrimRight(sql+server.PublicationOptions(p.s, p.server.Version/10000, p.needsGenerated())+";"+more, "\n")
 }

@@ -14,17 +14,17 @@ import (
 
 // Kinds of the warnings that a running task makes of findings.
 const (
-	warnServer      = "server_setup"
-	warnPublication = "publication_lacks_columns"
-	warnKeys        = "key_setup"
-	warnNames       = "names_collide"
-	warnExposed     = "column_not_hidden"
-	warnGenerated   = "generated_column_not_streamed"
-	warnSignals     = "signal_setup"
+	warnServer    = "server_setup"
+	warnIdentity  = "replica_identity_setup"
+	warnKeys      = "key_setup"
+	warnNames     = "names_collide"
+	warnExposed   = "column_not_hidden"
+	warnGenerated = "generated_column_not_streamed"
+	warnSignals   = "signal_setup"
 )
 
 // Kinds are all values of Finding.Kind.
-var Kinds = []string{warnServer, warnPublication, warnKeys, warnNames, warnExposed, warnGenerated, warnSignals}
+var Kinds = []string{warnServer, warnIdentity, warnKeys, warnNames, warnExposed, warnGenerated, warnSignals}
 
 // CheckRunning repeats the checks of CheckStart for a task that runs.
 func CheckRunning(ctx context.Context, conn *pgx.Conn, s *settings.Settings) ([]Finding, error) {

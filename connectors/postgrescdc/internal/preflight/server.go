@@ -32,7 +32,7 @@ func (p *inspection) checkServer() {
 		p.fatal("the server is a standby of version "+f.Release, "logical decoding on a standby needs PostgreSQL 16 or later; connect to the primary", "")
 	}
 	if f.Standby && f.Version >= 160000 && p.publication == nil {
-		p.fatal("the server is a standby, and the publication "+p.s.Publication.Name+" does not exist", "publications can only be created on the primary: run the SQL there", p.createPublicationSQL())
+		p.fatal("the server is a standby, and the publication "+p.s.Publication.Name+" does not exist", "publications can only be created on the primary: run the SQL there", p.createSQL)
 	}
 	if f.Standby && !f.Feedback {
 		p.warn("the server is a standby with hot_standby_feedback off", "the primary may vacuum catalog rows that decoding still needs, which invalidates the slot",

@@ -28,7 +28,7 @@ func TestNoFindingsOnAValidServer(t *testing.T) {
 	g := newGround(t, srv, srv.Database(t), "REPLICATION")
 	srv.MustExec(t, g.db, g.fill(owned+`CREATE TABLE a (id int PRIMARY KEY, v text); CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id);
  CREATE TABLE parted_1 PARTITION OF parted FOR VALUES FROM (0) TO (10)`))
-	if findings := check(t, g.settings(t)); len(findings) > 0 {
+	if findings := check(t, g.settings(t, "table.exclude.list", "public.parted")); len(findings) > 0 {
 		t.Errorf("unexpected findings %+v", findings)
 	}
 	publication := "SET ROLE @role; CREATE PUBLICATION pub FOR TABLE a (id, v) WHERE (id > 0), parted"
@@ -37,7 +37,7 @@ func TestNoFindingsOnAValidServer(t *testing.T) {
 	}
 	srv.MustExec(t, g.db, g.fill(publication))
 	srv.MustExec(t, g.db, g.fill("SELECT pg_create_logical_replication_slot('@slot', 'pgoutput')"))
-	if findings := check(t, g.settings(t, "publication.autocreate.mode", "disabled")); len(findings) > 0 {
+	if findings := check(t, g.settings(t, "publication.autocreate.mode", "disabled", "table.exclude.list", "public.parted_1")); len(findings) > 0 {
 		t.Errorf("unexpected findings with a publication %+v", findings)
 	}
 }

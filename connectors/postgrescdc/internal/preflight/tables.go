@@ -30,46 +30,19 @@ func (t *tableFacts) identity() (kind string, columns []string) {
 	return "NOTHING", nil
 }
 
-// willBePublished reports whether the table is in the publication once the connector
-// has started.
-func (p *inspection) willBePublished(t *tableFacts) bool {
-	switch {
-	case t.Persistence != "p":
-		return false
-	case t.Published || p.publication != nil && p.publication.AllTables:
-		return true
-	case p.s.Publication.Autocreate == "filtered", p.publication == nil && p.s.Publication.Autocreate == "disabled":
-		return t.Captured // the connector, or the SQL of checkPublication, publishes it
-	}
-	return p.publication == nil && p.s.Publication.Autocreate == "all_tables"
-}
-
 // publishesChanges reports whether updates or deletes are published, which need a replica identity.
 func (p *inspection) publishesChanges() bool {
 	if p.publication != nil {
-		return p.publication.Update || p.publication.Delete
+		return p.publication.Ops&server.Changes != 0
 	}
 	return !p.s.Filter.Skips('u') || !p.s.Filter.Skips('d')
 }
 
 // checkIdentities finds tables whose updates and deletes fail in the application
-// as soon as they are published, and tables whose old rows lack columns that the settings need.
+// because of a column list or a row filter, and tables whose old rows lack columns that the settings need.
 func (p *inspection) checkIdentities() {
 	if !p.publishesChanges() {
 		return
-	}
-	var names, fixes []string
-	for _, t := range p.tables {
-		kind, columns := t.identity()
-		if t.Kind != "r" || !p.willBePublished(t) || kind == "FULL" || len(columns) > 0 {
-			continue
-		}
-		names = append(names, t.name().String())
-		fixes = append(fixes, p.identitySQL(t))
-	}
-	if len(names) > 0 {
-		p.warn("tables have no replica identity: "+server.Listed(names),
-			"while they are published, every UPDATE and DELETE of them fails in the application: cannot update table because it does not have a replica identity and publishes updates", strings.Join(fixes, "\n"))
 	}
 	for _, t := range p.tables {
 		p.checkColumnList(t)
@@ -154,7 +127,7 @@ func (p *inspection) checkFull() {
 		if slices.ContainsFunc(chosen, func(c string) bool { return !slices.Contains(columns, c) }) {
 			keys = append(keys, t)
 		}
-		if t.Toasted {
+		if t.Toasted && p.s.Reselect == nil {
 			large = append(large, t)
 		}
 	})

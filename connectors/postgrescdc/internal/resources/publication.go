@@ -16,12 +16,6 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
-// insertsOf returns the name of the publication for the inserts of tables without a replica identity.
-func insertsOf(publication string) string {
-	const suffix = "_inserts"
-	return strings.ToValidUTF8(publication[:min(len(publication), longestName-len(suffix))], "") + suffix
-}
-
 func dropPublicationsSQL(names ...string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
@@ -39,7 +33,7 @@ const readersSQL = `SELECT slot_name FROM pg_catalog.pg_replication_slots WHERE 
 // inspectPublications also returns the names of the publications that a connector has created.
 func inspectPublications(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, known []connect.Resource) (state connect.ResourceState, names []string, err error) {
 	quote := settings.QuoteLiteral
-	rows, err := server.RowsOf(ctx, conn, fmt.Sprintf(createdSQL, quote(s.Publication.Name), quote(insertsOf(s.Publication.Name)), quote(server.CreatedComment)))
+	rows, err := server.RowsOf(ctx, conn, fmt.Sprintf(createdSQL, quote(s.Publication.Name), quote(s.Publication.Inserts), quote(server.CreatedComment)))
 	if err != nil || len(rows) == 0 {
 		return state, nil, server.Wrap("look up publications", err)
 	}

@@ -43,7 +43,7 @@ func list(c connect.Config) []connect.Resource {
 			// The name includes the database, since the publications of each are separate.
 			Kind: kindPublication, Name: c.String("database.dbname") + "." + publication, System: address, Key: "publication.name",
 			Cost:    "Its tables need a replica identity for updates and deletes as long as it exists",
-			Command: dropPublicationsSQL(publication, insertsOf(publication)) + ";",
+			Command: dropPublicationsSQL(publication, settings.InsertsName(publication)) + ";",
 		},
 		{
 			Kind: kindPrefix, Name: c.String("topic.prefix"), Key: "topic.prefix",
@@ -51,9 +51,6 @@ func list(c connect.Config) []connect.Resource {
 		},
 	}
 }
-
-// longestName is the limit of identifiers, in bytes.
-const longestName = 63
 
 // suggest derives the names of slot and publication from that of the connector. A name that loses more than the difference
 // between dashes and underscores gets a hash, so that it stays distinct.

@@ -6,15 +6,17 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
 // From version 18 on, the server rejects UPDATE and DELETE on a published table if its replica
 // identity contains a generated column that is not published. Stored generated columns can be
 // published, virtual ones cannot.
 
+// GeneratedSince is that version.
 const GeneratedSince = 18
+
+// PublishGeneratedOption publishes stored generated columns.
+const PublishGeneratedOption = "publish_generated_columns = stored"
 
 // GeneratedIdentity has which kinds of generated columns are in the replica identity of a table.
 type GeneratedIdentity struct {
@@ -43,34 +45,4 @@ func GeneratedIdentities(ctx context.Context, conn *pgx.Conn, full []uint32) (ma
 		out[g.OID] = g
 	}
 	return out, nil
-}
-
-// fullIdentityTables returns the tables that replica.identity.autoset.values sets to FULL.
-func fullIdentityTables(s *settings.Settings, tables []CapturedTable) []uint32 {
-	full := []uint32{}
-	for _, t := range tables {
-		if rule, err := s.Publication.Identity(t.Name.Schema, t.Name.Table); err == nil && rule != nil && rule.Identity == "FULL" {
-			full = append(full, t.ID)
-		}
-	}
-	return full
-}
-
-// needsGenerated reports whether the publication must include stored generated columns so that its
-// tables can be updated.
-func needsGenerated(all bool, tables []CapturedTable, found map[uint32]GeneratedIdentity) bool {
-	if all {
-		for _, g := range found {
-			if g.Stored {
-				return true
-			}
-		}
-		return false
-	}
-	for _, t := range tables {
-		if found[t.ID].Stored {
-			return true
-		}
-	}
-	return false
 }

@@ -18,18 +18,18 @@ import (
 // that a connector created them, and the one with Debezium's default name. It removes tables only
 // if no other slot may need them.
 
-// managedComment is the beginning of the comment on publications that connectors may alter.
-const managedComment = "connectd:"
+// ManagedComment is the beginning of the comment on publications that connectors may alter.
+const ManagedComment = "connectd:"
 
 const defaultPublication = "dbz_publication"
 
 // ManageSQL returns the statement that allows connectors to alter a publication.
 func ManageSQL(name string) string {
-	return "COMMENT ON PUBLICATION " + settings.QuoteIdent(name) + " IS " + settings.QuoteLiteral(managedComment+" connectors may alter this publication")
+	return "COMMENT ON PUBLICATION " + settings.QuoteIdent(name) + " IS " + settings.QuoteLiteral(ManagedComment+" connectors may alter this publication")
 }
 
 // CreatedComment is the comment on publications that a connector has created, the only ones that may be dropped with it.
-const CreatedComment = managedComment + " created by a connector; connectors may alter this publication"
+const CreatedComment = ManagedComment + " created by a connector; connectors may alter this publication"
 
 // CreatedSQL returns the statement that marks a new publication.
 func CreatedSQL(name string) string {
@@ -38,8 +38,11 @@ func CreatedSQL(name string) string {
 
 // Managed reports whether connectors may alter the publication.
 func (f *Publication) Managed() bool {
-	return !f.Standby && (f.name == defaultPublication || strings.HasPrefix(f.Comment, managedComment))
+	return !f.Standby && (f.Name == defaultPublication || f.Marked())
 }
+
+// Marked reports whether the publication has the comment of those that connectors have created.
+func (f *Publication) Marked() bool { return strings.HasPrefix(f.Comment, ManagedComment) }
 
 // PublicationReader is a replication slot that may read the publications of its database.
 type PublicationReader struct {
@@ -89,4 +92,18 @@ func LockPublications(ctx context.Context, conn *pgconn.PgConn) (unlock func(), 
 // ExcludeNewReaders waits for the tasks that hold LockPublications, and blocks further ones until the connection ends.
 func ExcludeNewReaders(ctx context.Context, conn *pgconn.PgConn) error {
 	return Wrap("lock publications", Run(ctx, conn, "SET lock_timeout = '10s'; SELECT pg_catalog.pg_advisory_lock("+publicationLock+")"))
+}
+
+// AsOnlyReader calls narrow in a transaction, unless another slot may read the publication or a task is starting.
+func AsOnlyReader(ctx context.Context, s *settings.Settings, conn *pgx.Conn, narrow func() error) error {
+	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		var free bool
+		if err := tx.QueryRow(ctx, "SELECT pg_catalog.pg_try_advisory_xact_lock("+publicationLock+")").Scan(&free); err != nil || !free {
+			return Wrap("lock publications", err)
+		}
+		if others, err := OtherReaders(ctx, s, conn); err != nil || len(others) > 0 {
+			return err
+		}
+		return narrow()
+	})
 }

@@ -43,3 +43,10 @@ func Reconnecting(s *settings.Settings) backoff.Policy {
 	const initial = 100 * time.Millisecond
 	return backoff.Policy{Initial: initial, Max: max(s.Slot.RetryDelay, initial)}
 }
+
+// AlteredByOthers reports whether a statement failed because another session altered the publication concurrently: the
+// object already exists or no longer does, or "tuple concurrently updated".
+func AlteredByOthers(err error) bool {
+	c := Code(err)
+	return c == duplicateObject || c == "42704" || c == "23505" || c == "XX000" && strings.Contains(err.Error(), "concurrently")
+}

@@ -36,6 +36,7 @@ type SlotStatus struct {
 // snapshot or waits for the slot.
 type SlotWatch struct {
 	Settings *settings.Settings
+	Session  *WatchSession
 	// Latest receives the result of each check.
 	Latest   *atomic.Pointer[SlotStatus]
 	Interval time.Duration
@@ -45,7 +46,6 @@ type SlotWatch struct {
 	// Inspect is called at the end of each check, with its session.
 	Inspect func(ctx context.Context, conn *pgx.Conn) error
 
-	conn *pgx.Conn
 	// inactiveStandbys counts successive checks that found a standby missing.
 	inactiveStandbys int
 	// walEnds are ends of the WAL and when they were observed, starting with the oldest that is not
@@ -60,14 +60,10 @@ type walEnd struct {
 
 // Run checks the slot until ctx ends.
 func (w *SlotWatch) Run(ctx context.Context) {
-	defer w.close()
 	for {
-		err := w.check(ctx)
+		err := w.Session.Do(ctx, func(conn *pgx.Conn) error { return w.check(ctx, conn) })
 		if ctx.Err() != nil {
 			return
-		}
-		if err != nil {
-			w.close()
 		}
 		w.Warnings.Check(WarnUnmonitored, w.Settings.Slot.Name, "cannot check the replication slot and the server; retrying", err)
 		if !backoff.Wait(ctx, w.Interval) {
@@ -76,22 +72,8 @@ func (w *SlotWatch) Run(ctx context.Context) {
 	}
 }
 
-func (w *SlotWatch) close() {
-	if w.conn != nil {
-		CloseConn(w.conn.PgConn())
-		w.conn = nil
-	}
-}
-
-func (w *SlotWatch) check(ctx context.Context) error {
-	if w.conn == nil {
-		conn, err := OpenSQL(ctx, w.Settings, RoleWatch)
-		if err != nil {
-			return err
-		}
-		w.conn = conn
-	}
-	slot, err := FindSlot(ctx, w.conn.PgConn(), w.Settings.Slot.Name)
+func (w *SlotWatch) check(ctx context.Context, conn *pgx.Conn) error {
+	slot, err := FindSlot(ctx, conn.PgConn(), w.Settings.Slot.Name)
 	if err != nil {
 		return err
 	}
@@ -101,10 +83,10 @@ func (w *SlotWatch) check(ctx context.Context) error {
 	if slot != nil && !slot.Standby {
 		w.Promoted()
 	}
-	if err := w.watchStandbys(ctx, w.conn.PgConn(), slot); err != nil {
+	if err := w.watchStandbys(ctx, conn.PgConn(), slot); err != nil {
 		return err
 	}
-	return w.Inspect(ctx, w.conn)
+	return w.Inspect(ctx, conn)
 }
 
 // lag returns how long ago the oldest unconfirmed end of the WAL was observed.

@@ -117,3 +117,29 @@ func Listed(names []string) string {
 
 // duplicateObject is the SQLSTATE for an object that already exists.
 const duplicateObject = "42710"
+
+// OutOfMemory is the SQLSTATE of a full lock table, among others.
+const OutOfMemory = "53200"
+
+// MaxSQLLength limits the length of statements in errors and logs, in bytes.
+const MaxSQLLength = 4000
+
+// ShortSQL truncates a statement to MaxSQLLength.
+func ShortSQL(sql string) string {
+	if len(sql) <= MaxSQLLength {
+		return sql
+	}
+	end := strings.LastIndexByte(sql[:MaxSQLLength], ' ')
+	if end < 0 {
+		end = MaxSQLLength
+	}
+	return fmt.Sprintf("%s … (%d bytes in all)", strings.ToValidUTF8(sql[:end], ""), len(sql))
+}
+
+// ShortAdvice is ShortSQL for statements that users are to run.
+func ShortAdvice(sql string) string {
+	if len(sql) <= MaxSQLLength {
+		return sql
+	}
+	return ShortSQL(sql) + "; connectd doctor prints the full statement"
+}

@@ -16,12 +16,14 @@ import (
 // Filter selects what is captured. It is immutable and safe for concurrent use. Its methods match
 // regular expressions: call them once per table, not per row.
 type Filter struct {
-	schemaIn, schemaOut   pattern.List
+	SchemaIn, schemaOut   pattern.List
 	TableIn, tableOut     pattern.List
 	columnIn, ColumnOut   pattern.List
 	messageIn, messageOut pattern.List
 	snapshotIn            pattern.List
 	signalTable           string
+	selection             string
+	skipsByChoice         bool
 	skipped               [256]bool
 	Keys                  []*javaregex.Pattern // match schema.table.column, in the order of the key
 }
@@ -29,12 +31,15 @@ type Filter struct {
 // newFilter reads the include and exclude lists. Parse reports lists that exclude each other.
 func newFilter(c connect.Config) (*Filter, connect.ConfigErrors) {
 	f := &Filter{signalTable: strings.ToLower(listText(c, "signal.data.collection"))}
+	for _, key := range []string{"schema.include.list", "schema.exclude.list", "table.include.list", "table.exclude.list"} {
+		f.selection += listText(c, key) + "\n"
+	}
 	var errs connect.ConfigErrors
 	for _, l := range []struct {
 		key string
 		to  *pattern.List
 	}{
-		{"schema.include.list", &f.schemaIn}, {"schema.exclude.list", &f.schemaOut},
+		{"schema.include.list", &f.SchemaIn}, {"schema.exclude.list", &f.schemaOut},
 		{"table.include.list", &f.TableIn}, {"table.exclude.list", &f.tableOut},
 		{"column.include.list", &f.columnIn}, {"column.exclude.list", &f.ColumnOut},
 		{"message.prefix.include.list", &f.messageIn}, {"message.prefix.exclude.list", &f.messageOut},
@@ -60,6 +65,7 @@ func listText(c connect.Config, key string) string { return strings.TrimSpace(c.
 func (f *Filter) parseSkipped(c connect.Config) connect.ConfigErrors {
 	const key = "skipped.operations"
 	list := c.List(key)
+	_, f.skipsByChoice = c.Raw()[key]
 	for _, op := range list {
 		op = strings.ToLower(op)
 		switch {
@@ -110,8 +116,11 @@ func (f *Filter) Table(schema, table string) bool {
 	if f.Signals(schema, table) {
 		return true
 	}
-	return allowed(f.schemaIn, f.schemaOut, schema) && allowed(f.TableIn, f.tableOut, name)
+	return allowed(f.SchemaIn, f.schemaOut, schema) && allowed(f.TableIn, f.tableOut, name) && !f.leavesAlone(schema, table)
 }
+
+// Selection returns a text that is the same for filters with the same lists of schemas and tables.
+func (f *Filter) Selection() string { return f.selection }
 
 // Signals reports whether the table is the signaling table.
 func (f *Filter) Signals(schema, table string) bool {
@@ -131,6 +140,9 @@ func (f *Filter) Message(prefix string) bool {
 // Skips reports whether changes with this operation (c, u, d or t) are dropped. Snapshot rows and
 // logical messages are never dropped.
 func (f *Filter) Skips(op byte) bool { return f.skipped[op] }
+
+// SkipsByChoice is Skips, but false if skipped.operations has its default.
+func (f *Filter) SkipsByChoice(op byte) bool { return f.skipsByChoice && f.skipped[op] }
 
 // Snapshot reports whether snapshots include the table.
 func (f *Filter) Snapshot(schema, table string) bool {

@@ -95,6 +95,9 @@ var replicationKeys = []connect.ConfigKey{
 		In(groupReplication),
 	autocreateModes.declare("filtered", "Whether and how the connector creates the publication. filtered: with the captured tables, which it keeps up to date. all_tables: for all tables; needs a superuser, and makes updates fail on tables without a primary key. no_tables: empty, for logical messages. disabled: the publication must exist.").
 		In(groupReplication),
+	connect.DurationKey(KeyCheckInterval, 10*time.Second,
+		"Time between two checks for new, replaced and unpublished tables, in milliseconds. Updates and deletes of a published table that loses its replica identity fail until the next check.").
+		Low().In(groupConnector),
 	connect.BoolKey("publish.via.partition.root", false, "Whether a publication that the connector creates sends changes of partitions as changes of the partitioned table.").
 		In(groupConnector),
 	connect.StringKey("replica.identity.autoset.values", "",

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/debezium"
@@ -181,6 +182,9 @@ func (p *parser) publication() PublicationSettings {
 	if name := c.String("publication.name"); name == "" || len(name) > 63 {
 		p.fail("publication.name", "must be 1 to 63 bytes long", "")
 	}
+	if c.Millis(KeyCheckInterval) < 10*time.Millisecond {
+		p.fail(KeyCheckInterval, "must be at least 10", "")
+	}
 	identities, err := parseIdentities(c.String("replica.identity.autoset.values"))
 	if err != nil {
 		p.fail("replica.identity.autoset.values", err.Error(), "write schema.table:FULL,schema.other:INDEX name")
@@ -188,7 +192,21 @@ func (p *parser) publication() PublicationSettings {
 	return PublicationSettings{
 		Name: c.String("publication.name"), Autocreate: p.choice(autocreateModes),
 		ViaRoot: c.Bool("publish.via.partition.root"), Identities: identities,
+		Inserts: InsertsName(c.String("publication.name")), Interval: c.Millis(KeyCheckInterval),
 	}
+}
+
+// KeyCheckInterval is the setting for the time between two checks of tables and publications.
+const KeyCheckInterval = "publication.check.interval.ms"
+
+// InsertsName returns the name of the insert-only publication. Names have at most 63 bytes.
+func InsertsName(main string) string {
+	const suffix = "_inserts"
+	name := strings.ToValidUTF8(main[:min(len(main), 63-len(suffix))], "") + suffix
+	if name == main {
+		return name[1:]
+	}
+	return name
 }
 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)

@@ -95,7 +95,11 @@ type PluginOption struct{ Name, Value string }
 
 // PublicationSettings define the publication and how to create it.
 type PublicationSettings struct {
-	Name       string
+	Name string
+	// Inserts is the name of the insert-only publication, for tables without a replica identity.
+	Inserts string
+	// Interval is the time between two checks of tables and publications.
+	Interval   time.Duration
 	Autocreate string // all_tables, disabled, filtered, no_tables
 	ViaRoot    bool
 	Identities []IdentityRule

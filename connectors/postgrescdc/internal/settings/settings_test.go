@@ -52,7 +52,7 @@ func TestDefaults(t *testing.T) {
 			Name: "debezium", MaxRetries: 6, RetryDelay: 10 * time.Second, LostPolicy: "fail", StatusInterval: 10 * time.Second,
 			Flush: true, Mismatch: "no_validation", Streaming: "off",
 		},
-		Publication: PublicationSettings{Name: "dbz_publication", Autocreate: "filtered"},
+		Publication: PublicationSettings{Name: "dbz_publication", Inserts: "dbz_publication_inserts", Interval: 10 * time.Second, Autocreate: "filtered"},
 		Topics:      TopicSettings{Prefix: "v", Delimiter: ".", Transaction: "transaction", HeartbeatPrefix: "__debezium-heartbeat"},
 		Format: FormatSettings{
 			Tombstones: true, Binary: "bytes", Decimal: "precise", Time: "adaptive", Hstore: "json", Interval: "numeric", MoneyDigits: 2,

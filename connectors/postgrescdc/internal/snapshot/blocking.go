@@ -8,7 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/connectd/connectd/connect"
+
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
@@ -27,6 +30,8 @@ type BlockingRun struct {
 	Request offset.BlockingRequest
 	// Warnings may be nil.
 	Warnings *connect.Warnings
+	// Unknown must be set before Run.
+	Unknown UnknownTable
 	// Exported receives the reader once the snapshot is exported, and Done the result of the run.
 	Exported chan *Reader
 	Done     chan error
@@ -83,14 +88,37 @@ func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, m
 		return nil, nil, err
 	}
 	tables = slices.DeleteFunc(tables, func(t server.CapturedTable) bool {
-		return r.s.Filter.Signals(t.Name.Schema, t.Name.Table) || r.s.Publication.ViaRoot && t.Leaf
+		return r.s.Filter.Signals(t.Name.Schema, t.Name.Table)
 	})
+	if r.Request.Due != nil {
+		tables, err = r.dueTables(ctx, conn.PgConn(), tables)
+		return tables, nil, err
+	}
 	chosen, without := r.Request.Choose(tables)
 	for _, e := range without {
-		r.log.Warn("signal names a table that does not exist or is not captured", "id", r.Request.ID, "table", e, "nearest", offset.NearestTable(e, tables))
+		r.Unknown(e, tables)
 	}
 	return chosen, offset.Filters(r.Request.Conditions, tables), nil
 }
+
+// dueTables returns those of the rows that are due whose tables still exist.
+func (r *BlockingRun) dueTables(ctx context.Context, conn *pgconn.PgConn, tables []server.CapturedTable) (out []server.CapturedTable, err error) {
+	for _, d := range r.Request.Unfinished() {
+		at := slices.IndexFunc(tables, func(t server.CapturedTable) bool { return t.ID == d.Table && t.Name.String() == d.Name })
+		if at < 0 {
+			continue
+		}
+		t, err := tables[at].OnlyMember(ctx, conn, d.Member)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, t)
+	}
+	return out, nil
+}
+
+// Filtered reports whether a signal has a filter for a table.
+func (r *Reader) Filtered(table string) bool { return r.filters[table] != "" }
 
 // mark records in the offset that a table has been started or finished.
 func (r *Reader) mark(e *event.Emitter, table server.CapturedTable, done bool) {
@@ -99,12 +127,14 @@ func (r *Reader) mark(e *event.Emitter, table server.CapturedTable, done bool) {
 		e.Offset.Snapshot = e.Offset.Snapshot.With(table, r.ChangesFrom, done)
 	case done:
 		e.Offset.Blocking = e.Offset.Blocking.AfterTable(table)
+	default:
+		e.Offset.Blocking = e.Offset.Blocking.InTable(table.Name.String())
 	}
 }
 
 // custom returns the custom statement or condition of a table, "" for none.
 func (r *Reader) custom(t server.CapturedTable) (statement, condition string) {
-	if r.request != nil {
+	if r.request != nil && r.request.Due == nil {
 		filter := r.filters[t.Name.String()]
 		if offset.IsStatement(filter) {
 			return filter, ""
@@ -121,6 +151,8 @@ func (r *Reader) from(t server.CapturedTable, conditions []string) string {
 	from := t.Source()
 	if statement != "" {
 		from = bracketed(statement) + " custom"
+	} else {
+		conditions = append(slices.Clone(conditions), t.Conditions()...)
 	}
 	if condition != "" {
 		conditions = append(slices.Clone(conditions), bracketed(condition))
@@ -147,4 +179,19 @@ func (r *BlockingRun) Run(ctx context.Context) error {
 	cancel()
 	<-watched
 	return err
+}
+
+// Unfinished returns the names of the tables that a failed run has not read; now is its request with the progress made.
+// If it has failed before it knew its tables, these are the expressions of the signal.
+func (r *BlockingRun) Unfinished(now *offset.BlockingRequest) (names []string) {
+	if r.Reader == nil {
+		return now.Tables
+	}
+	finished := now.Finished.LSNs()
+	for _, t := range r.Reader.Tables {
+		if _, read := finished[t.ID]; !read {
+			names = append(names, t.Name.String())
+		}
+	}
+	return names
 }

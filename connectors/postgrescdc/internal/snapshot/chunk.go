@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,11 +77,14 @@ type ChunkRows struct {
 	Err      error
 }
 
+// UnknownTable is called for an expression of a signal that matches none of the captured tables.
+type UnknownTable func(expression string, tables []server.CapturedTable)
+
 // ChunkReader reads one chunk at a time, on its own connection, which stays open while there
 // is something to read.
 type ChunkReader struct {
 	s       *settings.Settings
-	log     *slog.Logger
+	unknown UnknownTable
 	schemas *table.EnvelopeSchemas
 	conn    *pgx.Conn
 	// types are the types of the database when they were last loaded, nil before.
@@ -104,8 +106,8 @@ func (r *ChunkReader) refreshTypes(ctx context.Context, t *table.CatalogTable) e
 }
 
 // NewChunkReader returns a reader that connects when it first reads.
-func NewChunkReader(s *settings.Settings, log *slog.Logger, sc *table.EnvelopeSchemas) *ChunkReader {
-	return &ChunkReader{s: s, log: log, schemas: sc}
+func NewChunkReader(s *settings.Settings, unknown UnknownTable, sc *table.EnvelopeSchemas) *ChunkReader {
+	return &ChunkReader{s: s, unknown: unknown, schemas: sc}
 }
 
 // Close closes the connection; the next Read opens another.
@@ -128,7 +130,7 @@ func (r *ChunkReader) Read(ctx context.Context, n *offset.Incremental) *ChunkRow
 	} else {
 		t := n.Tables[0]
 		if t.New && n.After == nil {
-			c.Err = r.publish(ctx, t)
+			c.Err = r.awaitTransactions(ctx)
 		}
 		if c.Err == nil {
 			c.Err = r.copyChunk(ctx, c, n)
@@ -162,24 +164,9 @@ func (r *ChunkReader) resolve(ctx context.Context, t offset.IncrementalTable) ([
 		}
 	}
 	if len(out) == 0 {
-		r.log.Warn("signal names a table that does not exist or is not captured", "table", t.Name, "nearest", offset.NearestTable(t.Name, tables))
+		r.unknown(t.Name, tables)
 	}
 	return out, nil
-}
-
-// publish adds a new table to the publication, unless it is already published or was dropped.
-func (r *ChunkReader) publish(ctx context.Context, t offset.IncrementalTable) error {
-	tables, err := server.CapturedTables(ctx, r.s, r.conn.PgConn())
-	if err != nil {
-		return err
-	}
-	tables = slices.DeleteFunc(tables, func(o server.CapturedTable) bool { return o.Name.String() != t.Name })
-	for _, o := range tables {
-		if err := server.AddToPublication(ctx, r.s, r.conn.PgConn(), r.log, o); err != nil {
-			return err
-		}
-	}
-	return r.awaitTransactions(ctx)
 }
 
 // awaitTransactions waits until all running transactions have ended: what they wrote to
@@ -200,8 +187,9 @@ func (r *ChunkReader) awaitTransactions(ctx context.Context) error {
 	}
 }
 
+// Reasons why a chunk cannot be read.
 var (
-	errNoKey    = errors.New("it has no published primary key, which reading in chunks needs")
+	ErrNoKey    = errors.New("it has no published primary key, which reading in chunks needs; a blocking snapshot can read it")
 	ErrReplaced = errors.New("it was dropped and recreated")
 )
 
@@ -220,7 +208,10 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 		c.Last = true
 		return nil
 	}
-	err = server.Run(ctx, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE "+tables[at].Name.SQL()+" IN ACCESS SHARE MODE")
+	if tables[at], err = tables[at].OnlyMember(ctx, conn, t.Member); err != nil {
+		return err
+	}
+	err = server.Run(ctx, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE "+tables[at].Source()+" IN ACCESS SHARE MODE")
 	if err != nil {
 		return err
 	}
@@ -235,7 +226,7 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	}
 	var rows bytes.Buffer
 	size := r.width.next(r.s.Snapshot, n)
-	if _, err := conn.CopyTo(ctx, &rows, r.statement(c.Plan, tables[at], n, size, c.published.Conditions())); err != nil {
+	if _, err := conn.CopyTo(ctx, &rows, r.statement(c.Plan, tables[at], n, size, append(c.published.Conditions(), tables[at].Conditions()...))); err != nil {
 		return fmt.Errorf("copy from table %s: %w", t.Name, server.ExplainRowSecurity(ctx, r.s, c.Plan.Relation.Name, err))
 	}
 	c.rows = rows.Bytes()
@@ -287,7 +278,7 @@ func (r *ChunkReader) planTable(ctx context.Context, c *ChunkRows, t server.Capt
 		return fmt.Errorf("look up table %s: %w", t.Name, ErrReplaced)
 	}
 	if !known.Primary {
-		return fmt.Errorf("read table %s: %w", t.Name, errNoKey)
+		return fmt.Errorf("read table %s: %w", t.Name, ErrNoKey)
 	}
 	if err := r.refreshTypes(ctx, known); err != nil {
 		return err
@@ -301,7 +292,7 @@ func (r *ChunkReader) planTable(ctx context.Context, c *ChunkRows, t server.Capt
 		return err
 	}
 	if c.Plan.ChunkKey == nil {
-		return fmt.Errorf("read table %s: %w", t.Name, errNoKey)
+		return fmt.Errorf("read table %s: %w", t.Name, ErrNoKey)
 	}
 	return nil
 }

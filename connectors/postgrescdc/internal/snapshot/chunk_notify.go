@@ -60,7 +60,7 @@ func (w *Chunk) notifyInitial(e *event.Emitter, before *offset.Snapshot) {
 // NotifyTableFailed adds the notification that a table could not be read.
 func NotifyTableFailed(e *event.Emitter, left *offset.Incremental, at int, err error) {
 	status := event.StatusSQL
-	if errors.Is(err, errNoKey) {
+	if errors.Is(err, ErrNoKey) {
 		status = event.StatusNoKey
 	}
 	rows := int64(0)

@@ -106,7 +106,9 @@ func (r *Reader) Run(ctx context.Context, repl *pgconn.PgConn) error {
 		return err
 	}
 	defer r.lookup.close()
-	r.divide(server.Major(conns[0].PgConn()))
+	if err := r.divide(ctx, conns[0].PgConn()); err != nil {
+		return err
+	}
 	r.log.Info("snapshot started", "tables", len(r.Tables), "parts", len(r.jobs), "connections", len(conns), "lsn", r.LSN.String())
 	close(r.listed)
 	wake(r.Ready)

@@ -61,7 +61,7 @@ func (r *Reader) turn(ctx context.Context, conn *pgconn.PgConn, j *job) (string,
 	t := j.table
 	gone, err := r.hold(ctx, conn, t)
 	if gone && j.part == 0 {
-		r.log.Warn("table was dropped before its snapshot", "table", t.Name.String())
+		r.log.Info("table was dropped before its snapshot", "table", t.Name.String())
 	}
 	if gone || err != nil {
 		return "", err
@@ -154,7 +154,7 @@ func (r *Reader) moved(ctx context.Context, t server.CapturedTable) (gone bool, 
 // its new file appears empty there.
 func (r *Reader) rewritten(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTable) error {
 	changed, err := server.Scalar(ctx, conn, fmt.Sprintf(`SELECT coalesce(bool_or(relfilenode <> pg_catalog.pg_relation_filenode(oid)), false) FROM pg_catalog.pg_class
- WHERE oid = ANY (ARRAY(SELECT %d::oid UNION SELECT relid FROM pg_catalog.pg_partition_tree(%d)))`, t.ID, t.ID))
+ WHERE oid = ANY (%s)`, server.OIDArray(t.Read())))
 	if err != nil || changed == "f" {
 		return err
 	}
@@ -189,15 +189,21 @@ func InterruptedText(err error) string {
 }
 
 // divide creates the jobs of all tables, in the order in which they are read.
-func (r *Reader) divide(major int) {
+func (r *Reader) divide(ctx context.Context, conn *pgconn.PgConn) error {
 	for number, t := range r.inOrder() {
-		parts := r.parts(t, major)
+		if r.s.Snapshot.Threads > 1 {
+			if err := t.MeasurePages(ctx, conn); err != nil {
+				return err
+			}
+		}
+		parts := r.parts(t, server.Major(conn))
 		for part, conditions := range parts {
 			r.jobs = append(r.jobs, &job{
 				table: t, number: number, part: part, parts: len(parts), conditions: conditions, blocks: make(chan []byte, blocksAhead),
 			})
 		}
 	}
+	return nil
 }
 
 // parts divides a table by physical location, so that several connections can read it.
@@ -206,7 +212,7 @@ func (r *Reader) divide(major int) {
 func (r *Reader) parts(t server.CapturedTable, major int) [][]string {
 	threads := r.s.Snapshot.Threads
 	statement, _ := r.custom(t)
-	if threads <= 1 || major < 14 || t.Kind != 'r' || statement != "" || r.s.Snapshot.WholeTables {
+	if threads <= 1 || major < 14 || t.HasParts() || statement != "" || r.s.Snapshot.WholeTables {
 		return [][]string{nil}
 	}
 	size := max(partPages, t.Pages/int64(threads*max(1, r.s.Snapshot.ThreadParts))+1)

@@ -31,7 +31,7 @@ func bracketed(sql string) string {
 // checkCustom checks the filter of a table, or its statement in snapshot.select.statement.overrides.
 func (r *Reader) checkCustom(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTable) error {
 	statement, condition := r.custom(t)
-	if r.request != nil || statement == "" {
+	if r.request != nil && r.request.Due == nil || statement == "" {
 		return checkFilter(ctx, conn, t, statement+condition)
 	}
 	_, err := conn.Prepare(ctx, "", statement, nil)

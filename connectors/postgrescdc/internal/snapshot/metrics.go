@@ -96,6 +96,12 @@ func (f *Metrics) EndChunks() {
 	}
 }
 
+// Abort is called when a snapshot has been given up.
+func (f *Metrics) Abort() {
+	f.tablesRemaining.Store(0)
+	f.Done.Store(true)
+}
+
 // endCopy is called when all tables of the exported snapshot are read. The tables in left are
 // read in chunks.
 func (f *Metrics) endCopy(left *offset.Incremental) {

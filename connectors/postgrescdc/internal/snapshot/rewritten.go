@@ -15,7 +15,7 @@ import (
 // TABLE, and REPACK (CONCURRENTLY) of version 19, write new rows, so that an older snapshot silently
 // sees an empty table. One visible row is proof; an empty table counts as rewritten.
 func keepsOlderRows(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTable) (bool, error) {
-	if t.Kind == 'p' { // a row of one partition proves nothing about the others
+	if t.HasParts() { // a row of one partition proves nothing about the others
 		return false, nil
 	}
 	found, err := server.Scalar(ctx, conn, "SELECT EXISTS (SELECT FROM "+t.Source()+" WHERE ctid < '(1000,0)')")

@@ -60,6 +60,9 @@ type Reader struct {
 	Acknowledged atomic.Uint64
 	// Next is the start position of the next connection.
 	Next lsn
+	// Inserts is the OID of the insert-only publication that the next connection reads, 0 for none.
+	Inserts uint32
+	offered atomic.Pointer[offer]
 
 	// Live is the connection while it streams. reply requests a keepalive with the next report.
 	Live  atomic.Pointer[net.Conn]
@@ -126,6 +129,10 @@ func (st *Reader) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		if errors.Is(err, errOtherPublications) {
+			st.Log.Info("reconnecting to read other publications", "publications", st.publicationNames())
+			continue
+		}
 		if errors.Is(err, errLifetime) {
 			st.Log.Info("replication connection reached slot.connection.lifetime.ms; reconnecting", "age", time.Since(started).Round(time.Second))
 			continue
@@ -162,7 +169,7 @@ func (st *Reader) session(ctx context.Context) error {
 	}
 	st.inTransaction = false
 	c := st.Queue.NewChunk()
-	c.Add(ItemRestart, st.Next, binary.BigEndian.AppendUint64(nil, uint64(st.Timeline)))
+	c.Add(ItemRestart, st.Next, Restart{st.Timeline, st.Inserts}.Bytes())
 	st.Queue.Put(c)
 
 	conn := st.conn.Conn()
@@ -222,7 +229,7 @@ func (st *Reader) begin(ctx context.Context) error {
 // options returns the options of the output plugin. With protocol version 1 the server sends a
 // transaction after it has committed.
 func (st *Reader) options() []string {
-	o := []string{"proto_version '1'", "publication_names " + settings.QuoteLiteral(settings.QuoteIdent(st.Settings.Publication.Name))}
+	o := []string{"proto_version '1'", "publication_names " + settings.QuoteLiteral(st.publicationNames())}
 	if server.Major(st.conn) >= 14 {
 		o = append(o, "messages 'true'")
 	}
@@ -237,6 +244,9 @@ func (st *Reader) read(ctx context.Context) error {
 	c := st.Queue.NewChunk()
 	defer func() { st.Queue.Put(c) }()
 	for {
+		if err := st.takeOffer(); err != nil {
+			return err
+		}
 		if c.size() >= chunkTarget || len(c.Items) > 0 && st.wire.drained() {
 			st.Queue.Put(c)
 			c = st.Queue.NewChunk()

@@ -153,20 +153,17 @@ func (t *CatalogTable) lacks(r *Relation) bool {
 	})
 }
 
-// loadAfter reads a table from the catalog after a transaction has become visible to others, or after
-// visibilityTimeout. Until then the transaction holds a lock on its own ID.
-func loadAfter(ctx context.Context, conn *pgx.Conn, id, xid uint32) (*CatalogTable, error) {
+// awaitVisible waits until a transaction has become visible to others, for at most visibilityTimeout. Until then the
+// transaction holds a lock on its own ID.
+func awaitVisible(ctx context.Context, conn *pgx.Conn, xid uint32) error {
 	for waited := time.Duration(0); ; waited += visibilityPoll {
 		var open bool
 		err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks WHERE locktype = 'transactionid' AND transactionid::text = $1)", fmt.Sprint(xid)).Scan(&open)
-		if err != nil {
-			return nil, server.Wrap("check whether transaction has ended", err)
-		}
-		if !open || waited >= visibilityTimeout {
-			return Load(ctx, conn, id)
+		if err != nil || !open || waited >= visibilityTimeout {
+			return server.Wrap("check whether transaction has ended", err)
 		}
 		if !backoff.Wait(ctx, visibilityPoll) {
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }

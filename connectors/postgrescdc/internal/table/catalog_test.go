@@ -46,10 +46,14 @@ func TestLoadAfterWaitsForTheTransaction(t *testing.T) {
 	}
 	done := make(chan answer, 1)
 	go func() {
-		table, err := loadAfter(t.Context(), reader, id, number(xid))
+		var table *CatalogTable
+		err := awaitVisible(t.Context(), reader, number(xid))
+		if err == nil {
+			table, err = Load(t.Context(), reader, id)
+		}
 		done <- answer{table, err}
 	}()
-	w.eventually("loadAfter checks whether the transaction has ended", func() bool {
+	w.eventually("awaitVisible checks whether the transaction has ended", func() bool {
 		return w.scalar("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND query LIKE '%pg_locks%transactionid::text%' AND pid <> pg_backend_pid()") != "0"
 	})
 	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil {

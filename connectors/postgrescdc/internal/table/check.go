@@ -116,7 +116,7 @@ func (rs *Relations) verify(ctx context.Context, conn *pgx.Conn, r *Relation, co
 	if rule := r.invalid(); rule != "" {
 		return &InvalidRelationError{r, s.Slot.Name, rule}
 	}
-	must, err := requiredColumns(ctx, conn, s, r.ID, rs.baseline.before(commit))
+	must, err := requiredColumns(ctx, conn, s, r.Table(), rs.baseline.before(commit))
 	if err != nil {
 		return err
 	}

@@ -86,6 +86,9 @@ func (p *Planner) Plan(r Relation, known *CatalogTable) (*Plan, error) {
 	}
 	t.generated, t.deferrable, t.Partitions = known.lacksGenerated(&r), known.deferrable, known.partitions
 	t.deferredKey = known.deferredKey && slices.Equal(keys, known.key)
+	if r.Parent != 0 {
+		t.Partitions = nil
+	}
 	t.Described = make([]types.Column, len(r.Columns))
 	for i, c := range r.Columns {
 		t.Described[i] = known.describe(c)
@@ -272,6 +275,9 @@ func (p *Planner) keyOf(r *Relation, known *CatalogTable) (keys []string, chosen
 	}
 	there := func(k string) bool { return slices.Contains(names, k) }
 	usable := len(known.key) > 0 && !slices.ContainsFunc(known.key, func(k string) bool { return !there(k) })
+	if r.Parent != 0 { // the replica identity is that of a member, and the key that of its table
+		marked = nil
+	}
 	marksKey := r.Identity == 'd' || r.Identity == 'i' && !known.Primary
 	if marksKey && len(marked) > 0 && !(usable && sameNames(known.key, marked)) {
 		return marked, false

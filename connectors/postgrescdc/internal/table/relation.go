@@ -3,6 +3,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +19,14 @@ type Relation struct {
 	// Identity is the replica identity: d, n, f or i.
 	Identity byte
 	Columns  []RelationColumn
+	// Parent is the OID of the captured table that this one is a member of, 0 for none. Name and Columns are then those
+	// of the parent, and Projection has the index in the member's tuples for each column; nil if that is the same.
+	Parent     uint32
+	Projection []int
 }
+
+// Table returns the OID of the table whose topic gets the rows.
+func (r *Relation) Table() uint32 { return cmp.Or(r.Parent, r.ID) }
 
 // text lists the columns for error messages.
 func (r *Relation) text() string {
@@ -39,7 +47,8 @@ type RelationColumn struct {
 }
 
 func (r *Relation) equal(o *Relation) bool {
-	return r.ID == o.ID && r.Name == o.Name && r.Identity == o.Identity && slices.Equal(r.Columns, o.Columns)
+	return r.ID == o.ID && r.Name == o.Name && r.Identity == o.Identity && slices.Equal(r.Columns, o.Columns) &&
+		r.Parent == o.Parent && slices.Equal(r.Projection, o.Projection)
 }
 
 func (r *Relation) has(name string) bool {
@@ -59,4 +68,10 @@ func RelationOf(t server.CapturedTable, known *CatalogTable, x Restriction) Rela
 		})
 	}
 	return r
+}
+
+// identified reports whether a table has a replica identity that consists of some of its columns. Without any, only its
+// inserts are published.
+func (r *Relation) identified() bool {
+	return r.Identity == 'i' || r.Identity == 'd' && slices.ContainsFunc(r.Columns, func(c RelationColumn) bool { return c.Identity })
 }

@@ -43,7 +43,7 @@ func NewRelations(p *Planner, open func(ctx context.Context) (*pgx.Conn, error),
 // The row has had no effect yet and must be handled again.
 var ErrCatalogUnavailable = errors.New("cannot check the relation message against the catalog")
 
-// loadAfter checks every visibilityPoll whether a transaction has ended, for at most visibilityTimeout. A
+// awaitVisible checks every visibilityPoll whether a transaction has ended, for at most visibilityTimeout. A
 // transaction that waits for this slot in synchronous replication does not end before that.
 const (
 	visibilityPoll    = 2 * time.Millisecond
@@ -76,26 +76,21 @@ func (rs *Relations) CanConfirm(t *Plan, commit lsn) bool {
 // column of the relation, Observe waits until the current transaction, xid, is visible and queries the
 // catalog again. commit is the commit LSN of xid, 0 if the relation message is from an earlier transaction.
 func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit lsn) error {
-	if !rs.Planner.s.Filter.Table(r.Name.Schema, r.Name.Table) {
-		rs.Plans[r.ID] = &Plan{Relation: r}
-		return nil
-	}
 	ctx, done := server.WithGrace(ctx)
 	defer done()
 	conn, err := rs.Open(ctx)
 	if err != nil {
 		return err
 	}
-	if err := rs.verify(ctx, conn, &r, commit); err != nil {
+	known, err := rs.lookUp(ctx, conn, &r, xid, commit)
+	if err != nil {
 		return err
 	}
-	known, err := Load(ctx, conn, r.ID)
-	if err == nil && known.lacks(&r) {
-		known, err = loadAfter(ctx, conn, r.ID, xid)
+	if known == nil {
+		rs.Plans[r.ID] = &Plan{Relation: r}
+		return nil
 	}
-	if err == nil {
-		err = rs.reloadTypes(ctx, conn, &r)
-	}
+	err = rs.reloadTypes(ctx, conn, &r)
 	if err == nil && slices.ContainsFunc(known.key, func(k string) bool { return !r.has(k) }) {
 		var x Restriction
 		x, err = LoadRestriction(ctx, rs.Planner.s, conn.PgConn(), server.CapturedTable{ID: r.ID, Name: r.Name})
@@ -111,11 +106,38 @@ func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit
 	old := rs.Plans[r.ID]
 	if old == nil || !old.Equal(next) {
 		rs.Plans[r.ID] = next
-		rs.Warn(next)
+		if r.Parent == 0 || rs.warned[next.Name] == nil { // a member says less about its table than the table itself
+			rs.Warn(next)
+		}
 		rs.warnKeyChanged(old, next)
 	}
 	rs.Plans[r.ID].Unconfirmed = commit < rs.baseline.at && (commit != 0 || old != nil && old.Unconfirmed)
 	return nil
+}
+
+// lookUp returns the table whose topic gets the rows of a relation, nil if they are not captured. The relation of a
+// member is changed to that of its table.
+func (rs *Relations) lookUp(ctx context.Context, conn *pgx.Conn, r *Relation, xid uint32, commit lsn) (known *CatalogTable, err error) {
+	if !rs.Planner.s.Filter.Table(r.Name.Schema, r.Name.Table) {
+		if *r, err = rs.asMember(ctx, conn, *r, xid); err != nil || r.Parent == 0 {
+			return nil, err
+		}
+	}
+	if err := rs.verify(ctx, conn, r, commit); err != nil {
+		return nil, err
+	}
+	if known, err = Load(ctx, conn, r.Table()); err == nil && known.lacks(r) {
+		if err = awaitVisible(ctx, conn, xid); err == nil {
+			known, err = Load(ctx, conn, r.Table())
+		}
+	}
+	if err == nil && len(known.Columns) == 0 {
+		var transient bool
+		if transient, err = isSqueezeCopy(ctx, conn, r); transient {
+			known = nil
+		}
+	}
+	return known, server.Wrap("look up table "+r.Name.String(), err)
 }
 
 // NoteNewest records the number of a table's newest column, unless the table is known already.

@@ -78,7 +78,7 @@ func (p *Planner) Warnings(t *Plan) []Warning {
 		if c.Key < 0 {
 			continue
 		}
-		if !t.Relation.Columns[i].Identity && t.Relation.Identity != 'f' && !(p.s.Filter.Skips('d') && p.s.Filter.Skips('u')) {
+		if !t.Relation.Columns[i].Identity && t.Relation.identified() && !(p.s.Filter.Skips('d') && p.s.Filter.Skips('u')) {
 			unsent.Columns = append(unsent.Columns, column(i))
 		}
 		if t.CustomKey { // rows may share a key on purpose
