@@ -2,7 +2,7 @@
 # The tests that take too long for the gate, or that depend on chance: make test-long.
 #   long.sh [AREA…]    all areas if none is named; "list" lists them
 # Each run has a new seed; CONNECTD_SEED repeats one. KILLS is how often each case of a crash test is killed, POSTGRES
-# and KAFKA_VERSIONS select versions, FUZZTIME is the time of each fuzz target.
+# and KAFKA_VERSIONS select versions, FUZZTIME is the time of each fuzz target, and FUZZTARGETS selects some.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -94,7 +94,7 @@ area_race() {
   CGO_ENABLED=1 "${go_test[@]}" -race -tags long ./...
 }
 
-area_fuzz() { test/fuzz.sh "${FUZZTIME:-15s}"; }
+area_fuzz() { test/fuzz.sh "${FUZZTIME:-15s}" "${FUZZTARGETS:-.}"; }
 
 if [ "${1:-}" = list ]; then
   echo "$areas"
