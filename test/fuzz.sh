@@ -8,7 +8,7 @@
 # hangs, is stopped with the stacks of its goroutines, and has failed. All targets run; those that failed are named at the end.
 # Go 1.26 may fail a target at the very end of its time with "context deadline exceeded" and no input
 # (golang/go#75804): that is reported, but is not a failure.
-# To make an interesting input small, for which Go takes up to a minute, without a new run in between, a target has five seconds.
+# A target has 50 runs to make an interesting input small: no new input is tried meanwhile, and Go would take a minute.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 time="${1:-30s}" only="${2:-.}" parallel="${FUZZPARALLEL:-2}" grace=120 building=1800
@@ -58,7 +58,7 @@ while read -r dir target; do
   echo "== $dir $target"
   count=$((count + 1))
   (cd "$dir" && timeout --signal=QUIT --kill-after=10s "$((limit + grace))" "$binaries/fuzz.test" -test.run '^$' \
-    -test.fuzz "^${target}\$" -test.fuzztime "$time" -test.fuzzminimizetime 5s -test.parallel "$parallel" -test.fuzzcachedir "$cache/${dir#./}") \
+    -test.fuzz "^${target}\$" -test.fuzztime "$time" -test.fuzzminimizetime 50x -test.parallel "$parallel" -test.fuzzcachedir "$cache/${dir#./}") \
     </dev/null 2>&1 | tee "$binaries/log" || stopped $? "$dir $target"
 done < <(targets)
 

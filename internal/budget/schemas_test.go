@@ -9,6 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/convert/jsonschema"
+	"github.com/connectd/connectd/internal/convert/protobuf"
+	"github.com/connectd/connectd/internal/convert/registered"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -216,12 +221,46 @@ func FuzzAvro(f *testing.F) {
 		{"name":"b","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":2},"default":"a"}`), "\x02\x02\x02k\x04\x00\x02\x07")
 }
 
-func FuzzJSONSchema(f *testing.F) {
-	fuzz(f, jsonFormat, `{"type":"object","required":["a"],"properties":{"a":{"oneOf":[{"type":"null"},{"enum":["x"]},{"type":"array","items":{"$ref":"#/$defs/n"}}]},
-		"b":{"type":"object","connect.type":"map","additionalProperties":{"allOf":[{"type":"string"},{"maxLength":3}]},"default":{}}},"$defs":{"n":{"type":"number"}}}`, `{"a":[1.5],"b":{"k":"v"}}`)
+const (
+	jsonSeed = `{"type":"object","required":["a"],"properties":{"a":{"oneOf":[{"type":"null"},{"enum":["x"]},{"type":"array","items":{"$ref":"#/$defs/n"}}]},
+		"b":{"type":"object","connect.type":"map","additionalProperties":{"allOf":[{"type":"string"},{"maxLength":3}]},"default":{}}},"$defs":{"n":{"type":"number"}}}`
+	jsonSeedBody = `{"a":[1.5],"b":{"k":"v"}}`
+)
+
+func FuzzJSONSchema(f *testing.F) { fuzz(f, jsonFormat, jsonSeed, jsonSeedBody) }
+
+const (
+	protobufSeed = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message A {repeated sint32 a = 1; map<string, B> m = 2;
+		oneof o {E e = 3; google.protobuf.Timestamp t = 4;} message B {bytes b = 1;} enum E {X = 0;}}`
+	protobufSeedBody = "\x00\x0a\x02\x01\x02\x12\x05\x0a\x01k\x12\x00\x22\x02\x08\x01"
+)
+
+func FuzzProtobuf(f *testing.F) { fuzz(f, protobufFormat, protobufSeed, protobufSeedBody) }
+
+// fuzzFormat compares two schemas and decodes a message without a registry, and so tries far more inputs in the same time.
+func fuzzFormat(f *testing.F, of format, with registered.Format, schema, body string) {
+	small := shape{levels: 2, fields: 2, cycle: true}
+	f.Add(of.text(small, false), of.text(small, true), of.empty)
+	f.Add(schema, schema, body)
+	f.Fuzz(func(t *testing.T, first, second, body string) {
+		defer testkit.Bounded(t, testkit.Large)()
+		decode, err := with.Decoder(registered.Schema{Text: first}, 1)
+		if err != nil {
+			return
+		}
+		if reasons, _ := with.CanRead(registered.Schema{Text: second}, registered.Schema{Text: first}); len(reasons) > budget.Reasons {
+			t.Errorf("%d reasons", len(reasons))
+		}
+		if s, _, err := decode(new(connect.Arena), []byte(body)); err == nil && s != nil {
+			_, _, _ = with.Describe(s) // it may refuse, but not panic
+		}
+	})
 }
 
-func FuzzProtobuf(f *testing.F) {
-	fuzz(f, protobufFormat, `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message A {repeated sint32 a = 1; map<string, B> m = 2;
-		oneof o {E e = 3; google.protobuf.Timestamp t = 4;} message B {bytes b = 1;} enum E {X = 0;}}`, "\x00\x0a\x02\x01\x02\x12\x05\x0a\x01k\x12\x00\x22\x02\x08\x01")
+func FuzzJSONSchemaFormat(f *testing.F) {
+	fuzzFormat(f, jsonFormat, jsonschema.Options{FlattenSingletonUnions: true}, jsonSeed, jsonSeedBody)
+}
+
+func FuzzProtobufFormat(f *testing.F) {
+	fuzzFormat(f, protobufFormat, protobuf.Options{IndexForUnions: true}, protobufSeed, protobufSeedBody)
 }
