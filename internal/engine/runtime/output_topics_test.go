@@ -28,6 +28,7 @@ func TestCommitsArePacedUnderLoad(t *testing.T) {
 	} {
 		task := &Task{memoryLimit: 1, o: TaskOptions{Memory: &Memory{}, Now: func() time.Time { return now }, Worker: WorkerSettings{TransactionBytes: 1000}}}
 		task.paused.Store(c.paused)
+		task.o.Worker.Memory = &WorkerMemory{Limit: 1 << 30}
 		o := &topicOutput{t: task, p: &pipeline{tx: &transaction{bytes: c.bytes}}, boundary: boundaryPoll, lastClose: now.Add(-c.before)}
 		o.p.tx.add(0, kafka.Record{})
 		if got := o.untilDue(); got != c.want {

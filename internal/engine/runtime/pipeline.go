@@ -121,7 +121,6 @@ func (p *pipeline) processOnce(r *connect.Record) (f *failure) {
 	p.batch.Arena.Allow(budget.Record)
 	defer func() {
 		p.batch.Arena.Allow(0)
-		p.chain.timing = false
 		if x := recover(); x != nil {
 			f = p.panicked(x)
 		}

@@ -62,7 +62,7 @@ func (p *pipeline) panicked(x any) *failure {
 		f.class = c.steps[c.running].class
 		c.steps[c.running].calls.Failures++
 	}
-	p.in.decoding, c.testing = inNothing, false
+	p.in.decoding, c.testing, c.timing = inNothing, false, false
 	var stack []byte
 	if stack, f.err = budget.Recovered(x); stack != nil && !p.stackLogged {
 		p.stackLogged = true

@@ -243,6 +243,7 @@ func (c *chain) run(at entry, r *connect.Record) *failure {
 	}
 	if at.side < 0 {
 		c.pass(at.step, r)
+		c.timing = false
 		return c.failed
 	}
 	s := &c.steps[at.step]
@@ -252,6 +253,7 @@ func (c *chain) run(at entry, r *connect.Record) *failure {
 	if err := c.call(s, func() error { return s.joining.ApplySide(&s.ctx, at.side, r, s.emit) }); err != nil {
 		c.failAt(at.step, err)
 	}
+	c.timing = false
 	return c.failed
 }
 
