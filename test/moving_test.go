@@ -179,7 +179,7 @@ func TestMovingFromKafkaConnect(t *testing.T) {
 	wantOnce(t, cluster, topic, "one", "two", "three")
 	old.Stop()
 
-	g.write("connect-standalone.properties", strings.ReplaceAll(workerFile(old, cluster), "-configs", "-standalone")+"offset.storage.file.filename=connect.offsets\n")
+	g.write("connect-standalone.properties", strings.NewReplacer("-configs", "-standalone", "-group", "-group2").Replace(workerFile(old, cluster))+"offset.storage.file.filename=connect.offsets\n")
 	offsets, err := os.ReadFile(filepath.Join("..", "internal", "java", "javaobject", "testdata", "connect.offsets"))
 	if err != nil {
 		t.Fatal(err)
