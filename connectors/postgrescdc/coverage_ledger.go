@@ -97,6 +97,12 @@ func (t *task) reconcileWith(ctx context.Context, v *coverage.Survey) {
 	before := e.Offset
 	t.urgent = t.urgent || e.Offset.Inserts != t.tracking.inserts
 	t.compare(&e.Offset, v)
+	e.Relations.CheckOwners(func(id uint32) string {
+		if c := v.Owner(id); c != nil {
+			return c.Name.String()
+		}
+		return ""
+	})
 	t.admit(ctx)
 	if e.Offset != before {
 		e.OffsetChanged()
@@ -208,6 +214,29 @@ func (t witness) Relation(ctx context.Context, plan *table.Plan, xid uint32, com
 	t.record(&e.Offset, commit+1, changes...)
 	e.OffsetChanged()
 	t.urgent = true
+}
+
+// Through notices a partition that was attached only between two surveys.
+func (t witness) Through(ctx context.Context, plan *table.Plan, partition, xid uint32, commit lsn) {
+	b := &t.tracking
+	left := func() bool {
+		c := b.survey.Table(plan.Relation.ID)
+		return c != nil && c.Kind == 'p' && b.survey.Owner(partition) != c
+	}
+	if commit < b.from || !left() {
+		return
+	}
+	if !b.survey.Sees(xid) {
+		ctx, done := server.WithGrace(ctx)
+		defer done()
+		t.checkTables(ctx)
+		t.reconcileWith(ctx, t.checker.latest.Load())
+	}
+	if left() {
+		t.record(&t.emitter.Offset, commit+1, coverage.Change{Table: b.survey.Table(plan.Relation.ID), Gap: coverage.GapPartRemoved})
+		t.emitter.OffsetChanged()
+		t.urgent = true
+	}
 }
 
 // agrees reports whether the ledger has a table as a relation message describes it.

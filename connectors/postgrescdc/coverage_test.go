@@ -451,3 +451,26 @@ func TestLockedTableDelaysNoOther(t *testing.T) {
 	s.then("")
 	s.has("b", "1=1", complete)
 }
+
+// TestMembersFollowARenamedParent: the server repeats no relation message for them.
+func TestMembersFollowARenamedParent(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "CREATE TABLE x (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE p PARTITION OF x DEFAULT",
+		map[string]string{"table.include.list": "public.[ab]", "publication.autocreate.mode": "all_tables"})
+	s.then("")
+	s.then("INSERT INTO x VALUES (1, 1)")
+	s.then("ALTER TABLE x RENAME TO a")
+	s.then("INSERT INTO a VALUES (2, 2)")
+	s.has("a", "1=1 2=2", complete)
+	s.then("ALTER TABLE a RENAME TO b")
+	s.then("INSERT INTO b VALUES (3, 3)")
+	s.has("b", "1=1 2=2 3=3", complete)
+}
+
+func TestPartitionThatNoSurveySees(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "CREATE TABLE a (id int PRIMARY KEY, v int) PARTITION BY LIST (id)", map[string]string{"publish.via.partition.root": "true"})
+	s.then("")
+	s.then("CREATE TABLE p PARTITION OF a DEFAULT; INSERT INTO a VALUES (1, 1); DROP TABLE p")
+	s.has("a", "1=1", incomplete, coverage.KindGap)
+}

@@ -24,7 +24,7 @@ type Ledger struct {
 	// paths are the IDs of the paths that the stream had, and links those of relation.Link.
 	paths, links map[uint32]bool
 	head
-	// At is the LSN of the survey. Surveys that found nothing new do not count.
+	// At is the LSN of the first survey. What happened before does not count.
 	At pglogrepl.LSN
 }
 
@@ -54,13 +54,14 @@ type Change struct {
 // NewLedger returns a ledger for which the topics of all streamed tables are complete. inserts is the OID of the
 // insert-only publication that the stream reads, 0 for none.
 func NewLedger(v *Survey, inserts uint32) *Ledger {
-	l, _ := (&Ledger{}).Reconcile(v, inserts)
+	l, _ := (&Ledger{At: v.LSN}).Reconcile(v, inserts)
 	return l
 }
 
 // Reconcile returns the ledger of a later survey, which is l itself if nothing has changed, and the consequences.
 func (l *Ledger) Reconcile(v *Survey, inserts uint32) (*Ledger, []Change) {
 	c := comparison{was: l, next: emptyLedger(v, inserts), v: v, inserts: inserts, had: map[uint32]bool{}}
+	c.next.At = l.At
 	for _, h := range slices.Concat(l.former, slices.Collect(maps.Values(l.names))) {
 		c.had[h] = true
 	}
@@ -83,7 +84,7 @@ func (l *Ledger) Reconcile(v *Survey, inserts uint32) (*Ledger, []Change) {
 func emptyLedger(v *Survey, inserts uint32) *Ledger {
 	l := &Ledger{
 		names: map[uint32]uint32{}, members: map[uint32]uint32{}, missing: map[uint32]uint32{},
-		paths: map[uint32]bool{}, links: map[uint32]bool{}, At: v.LSN,
+		paths: map[uint32]bool{}, links: map[uint32]bool{},
 	}
 	l.filter = crc32.ChecksumIEEE([]byte(v.s.Filter.Selection()))
 	if p := v.main; p != nil {

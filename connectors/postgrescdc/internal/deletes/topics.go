@@ -273,8 +273,8 @@ func (f *Finder) readShard(ctx context.Context, cluster *kafka.Cluster, plan *ta
 		keys.most = maxKeyBytes
 	}
 	_, err := cluster.Replay(ctx, plan.Topic, ps, nil, func(p int32, rec *kafka.Record) error {
-		if rec.Key == nil && !f.Doubts(plan.Topic) && f.s.Filter.Skips('t') { // a truncate has no key either
-			f.Doubt(plan.Topic, "the topic has records without a key, from before its table had one; no deletes are written for their rows")
+		if rec.Key == nil && !f.Doubts(plan.Topic) {
+			f.Doubt(plan.Topic, "the topic has records without a key, of truncates or from before its table had one; no deletes are written for rows among them")
 		}
 		if rec.Key == nil || maphash.Bytes(f.seed, rec.Key)&(1<<bits-1) != low {
 			return nil

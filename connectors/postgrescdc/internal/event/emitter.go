@@ -76,6 +76,8 @@ type transaction struct {
 	commit lsn
 	txID   int64
 	micros int64
+	// described is the OID of the latest relation message if no change has followed it, else 0.
+	described uint32
 	// origin is the name of the replication origin, if the transaction was replicated from another node.
 	origin    connect.Value
 	originLSN connect.Value

@@ -60,6 +60,9 @@ const rowSize = 200
 
 // row handles an insert, update or delete.
 func (e *Emitter) row(ctx context.Context, what offset.Change, at lsn, ev *rowEvent) error {
+	if err := e.beforeRow(ctx, ev.relation); err != nil {
+		return err
+	}
 	t := e.Relations.Plans[ev.relation]
 	if t != nil && len(t.Partitions) > 0 { // a tuple marked as full may have only the key of a partition's row
 		ev.full = false

@@ -17,6 +17,8 @@ import (
 type Witness interface {
 	// Relation is called for each relation message, of transaction xid that commits at an LSN.
 	Relation(ctx context.Context, t *table.Plan, xid uint32, commit lsn)
+	// Through is called for a change of a partition that is published as one of the table.
+	Through(ctx context.Context, t *table.Plan, partition, xid uint32, commit lsn)
 	// Truncated is called for a truncate that the topic of the table does not show as it happened. tooMuch means
 	// that its record also stands for rows of members that are still there.
 	Truncated(t *table.Plan, commit lsn, tooMuch bool)
@@ -32,12 +34,28 @@ func (e *Emitter) relation(ctx context.Context, r table.Relation) error {
 	if e.Witness != nil && !e.tx.skip {
 		e.Witness.Relation(ctx, e.Relations.Plans[r.ID], uint32(e.tx.txID), e.tx.commit)
 	}
+	e.tx.described = r.ID
 	return nil
+}
+
+// beforeRow brings the plan of a change up to date. The server describes a partition right before its first change, even
+// if it publishes that as one of the root.
+func (e *Emitter) beforeRow(ctx context.Context, id uint32) error {
+	if described := e.tx.described; described != 0 {
+		e.tx.described = 0
+		if t := e.Relations.Plans[id]; described != id && t != nil && t.Captured && e.Witness != nil {
+			e.Witness.Through(ctx, t, described, uint32(e.tx.txID), e.tx.commit)
+		}
+	}
+	return e.Relations.Update(id, func(r table.Relation) error {
+		defer func() { e.tx.described = 0 }()
+		return e.relation(ctx, r)
+	})
 }
 
 // truncate handles the truncate of some tables. A member has no record: that would stand for all rows of its table.
 func (e *Emitter) truncate(ids []uint32, at lsn) error {
-	if e.tx.skip {
+	if e.tx.described = 0; e.tx.skip {
 		return nil
 	}
 	for _, id := range ids {

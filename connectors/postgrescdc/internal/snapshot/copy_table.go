@@ -44,7 +44,7 @@ func (l *lookup) open(ctx context.Context, s *settings.Settings) (*pgx.Conn, err
 		return nil, err
 	}
 	l.conn = conn
-	return conn, nil
+	return conn, server.Run(ctx, conn.PgConn(), "SET lock_timeout = '1s'") // see errWanted
 }
 
 func (l *lookup) close() {
@@ -95,6 +95,9 @@ func (r *Reader) planTable(ctx context.Context, j *job, restrict table.Restricti
 		return err
 	}
 	known, err := table.Load(ctx, conn, j.table.ID)
+	if server.Code(err) == "55P03" {
+		err = errWanted
+	}
 	if err != nil {
 		return fmt.Errorf("look up table %s: %w", j.table.Name, err)
 	}
@@ -164,16 +167,18 @@ func (r *Reader) rewritten(ctx context.Context, conn *pgconn.PgConn, t server.Ca
 	return errRewritten
 }
 
-// Both errors end the snapshot; a new one reads the tables that are not finished.
+// These errors end the snapshot; a new one reads the tables that are not finished.
 var (
 	errRewritten = errors.New("it was rewritten or truncated after the snapshot was exported, and would appear empty; taking a new snapshot")
-	errRenamed   = errors.New("it was renamed after the snapshot was exported; taking a new snapshot")
+	// The lookup waits for a session that waits for the snapshot's lock. The server cannot see that deadlock.
+	errWanted  = errors.New("another session waits to alter it; taking a new snapshot")
+	errRenamed = errors.New("it was renamed after the snapshot was exported; taking a new snapshot")
 )
 
 // IsSuperseded reports whether a snapshot ended because a table was changed before it was read. A
 // new snapshot can read it.
 func IsSuperseded(err error) bool {
-	return IsTableChange(err) || errors.Is(err, errRewritten) || errors.Is(err, errRenamed)
+	return IsTableChange(err) || errors.Is(err, errRewritten) || errors.Is(err, errRenamed) || errors.Is(err, errWanted)
 }
 
 // WarnInterrupted is the kind of the warning that a snapshot was interrupted.

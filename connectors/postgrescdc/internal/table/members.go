@@ -5,6 +5,7 @@ package table
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 
@@ -61,6 +62,30 @@ func (r *Relation) project(parent *server.CapturedTable, own, shared []types.Col
 		out.Projection = nil
 	}
 	return out
+}
+
+// CheckOwners finds the plans that are out of date because an ancestor was renamed, for which the server repeats no
+// relation message. owner returns the name of the captured table that has the rows of a table now, "" for none.
+func (rs *Relations) CheckOwners(owner func(id uint32) string) {
+	for id := range rs.unselected {
+		if t := rs.Plans[id]; t != nil && t.Name != owner(id) {
+			rs.outdated[id] = true
+		}
+	}
+}
+
+// Update calls observe with the latest message of a table if its plan is out of date.
+func (rs *Relations) Update(id uint32, observe func(Relation) error) error {
+	if len(rs.outdated) == 0 || !rs.outdated[id] {
+		return nil
+	}
+	if r, ok := rs.unselected[id]; ok {
+		if err := observe(r); err != nil {
+			return fmt.Errorf("%w: %w", ErrCatalogUnavailable, err)
+		}
+	}
+	delete(rs.outdated, id)
+	return nil
 }
 
 // squeezeTable matches the name of the copy that pg_squeeze 1.9 makes of a table, with the OID of that table.

@@ -27,6 +27,10 @@ type Relations struct {
 	// Open returns the connection for catalog queries.
 	Open  func(ctx context.Context) (*pgx.Conn, error)
 	Plans map[uint32]*Plan
+	// unselected has the messages of tables that the filters do not select, and outdated marks those whose plans name
+	// another ancestor than they have now.
+	unselected map[uint32]Relation
+	outdated   map[uint32]bool
 	// baseline is from the start of the task; none after the server was replaced by another.
 	baseline baseline
 	// Warnings may be nil. warned has the current messages of each table by kind.
@@ -36,7 +40,7 @@ type Relations struct {
 
 // NewRelations returns Relations without plans. open returns the connection for catalog queries.
 func NewRelations(p *Planner, open func(ctx context.Context) (*pgx.Conn, error), warnings *connect.Warnings) *Relations {
-	return &Relations{Planner: p, Open: open, Plans: map[uint32]*Plan{}, Warnings: warnings}
+	return &Relations{Planner: p, Open: open, Plans: map[uint32]*Plan{}, unselected: map[uint32]Relation{}, outdated: map[uint32]bool{}, Warnings: warnings}
 }
 
 // ErrCatalogUnavailable reports that a row could not be handled because the catalog could not be queried.
@@ -118,7 +122,11 @@ func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit
 // lookUp returns the table whose topic gets the rows of a relation, nil if they are not captured. The relation of a
 // member is changed to that of its table.
 func (rs *Relations) lookUp(ctx context.Context, conn *pgx.Conn, r *Relation, xid uint32, commit lsn) (known *CatalogTable, err error) {
+	if r.Parent == 0 {
+		delete(rs.unselected, r.ID)
+	}
 	if !rs.Planner.s.Filter.Table(r.Name.Schema, r.Name.Table) {
+		rs.unselected[r.ID] = *r
 		if *r, err = rs.asMember(ctx, conn, *r, xid); err != nil || r.Parent == 0 {
 			return nil, err
 		}
