@@ -115,7 +115,9 @@ func (t *task) compare(p *offset.Offset, v *coverage.Survey) {
 	b := &t.tracking
 	next, changes := b.ledger.Reconcile(v, p.Inserts)
 	if b.ledger.AlteredAndBack(next) {
-		t.report.alteredAndBack(v)
+		for _, c := range v.Tables {
+			changes = append(changes, coverage.Change{Table: c, Gap: coverage.GapAltered})
+		}
 	}
 	for _, c := range v.Tables {
 		if _, same := b.ledger.Name(c.ID, c.Name.String()); !same {

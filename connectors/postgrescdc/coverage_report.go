@@ -9,7 +9,6 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
@@ -64,13 +63,6 @@ func (r *coverageReport) failed(name, text string) {
 	if r.failures[name] = text; text == "" {
 		delete(r.failures, name)
 	}
-}
-
-// alteredAndBack warns that operations may have been left out of the publication between two surveys.
-func (r *coverageReport) alteredAndBack(v *coverage.Survey) {
-	name := r.s.Publication.Name
-	r.warnings.Add(coverage.KindAlteredTwice, name, "the options of the publication "+name+" were set between two checks, and are the same as before. "+
-		"If operations were left out in the meantime, the topics of "+server.Listed(v.Names())+" lack them, and a snapshot brings the rows up to date. A restart ends this warning", 1)
 }
 
 // raise makes the warnings those of the conditions that hold now.

@@ -321,6 +321,7 @@ func TestGaps(t *testing.T) {
 		"renamed for a while": {tableA, "ALTER TABLE a RENAME TO x; DELETE FROM x WHERE id = 1; ALTER TABLE x RENAME TO a"},
 		"unpublished":         {tableA, "ALTER PUBLICATION dbz_publication DROP TABLE a; DELETE FROM a WHERE id = 1"},
 		"published again":     {tableA, "ALTER PUBLICATION dbz_publication DROP TABLE a; DELETE FROM a WHERE id = 1; ALTER PUBLICATION dbz_publication ADD TABLE a"},
+		"deletes left out":    {tableA, "ALTER PUBLICATION dbz_publication SET (publish = 'insert'); DELETE FROM a WHERE id = 1; ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete, truncate')"},
 		"truncated":           {tableA, "TRUNCATE a; INSERT INTO a VALUES (2, 2)"},
 		"partition dropped":   {parts, "DROP TABLE p1"},
 		"partition detached":  {parts, "ALTER TABLE a DETACH PARTITION p1"},
@@ -473,4 +474,20 @@ func TestPartitionThatNoSurveySees(t *testing.T) {
 	s.then("")
 	s.then("CREATE TABLE p PARTITION OF a DEFAULT; INSERT INTO a VALUES (1, 1); DROP TABLE p")
 	s.has("a", "1=1", incomplete, coverage.KindGap)
+}
+
+func TestSnapshotIntoTopicsWithRecords(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, tableA, nil)
+	s.then("")
+	s.stop()
+	s.stored = connect.Null()
+	s.then("DELETE FROM a WHERE id = 1")
+	s.stop()
+	s.then("")
+	s.has("a", "1=1 2=2", incomplete, coverage.KindGap)
+	s.stop()
+	s.props[settings.KeyLostDeletes] = "true"
+	s.then("")
+	s.has("a", "2=2", complete)
 }

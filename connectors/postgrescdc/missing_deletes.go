@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
@@ -23,12 +24,16 @@ func (t *task) warnMissingDeletes(why string) {
 		"Set "+settings.KeyLostDeletes+"=true before the next snapshot, or delete these rows in the systems that consume the topics", 1)
 }
 
-// warnOlderRecords calls warnMissingDeletes if the topics have records of an earlier connector, which had
-// another name or whose offsets were deleted. Records of a killed first start do not count.
-func (t *task) warnOlderRecords(ctx context.Context, tables []server.CapturedTable) {
-	if !t.s.Slot.LostDeletes && t.worker != nil && deletes.HaveRecords(ctx, t.s, t.worker, tables) {
-		t.warnMissingDeletes("there is no offset to continue from, and their topics have records")
+// olderRecords returns the gaps of tables whose topics have records of an earlier connector, which had another name or
+// whose offsets were deleted. Records of a killed first start do not count.
+func (t *task) olderRecords(ctx context.Context, tables []server.CapturedTable) *offset.Lacking {
+	gaps := map[string]string{}
+	if t.worker != nil {
+		for _, name := range deletes.WithRecords(ctx, t.s, t.worker, tables) {
+			gaps[name] = coverage.GapStartedOver
+		}
 	}
+	return (*offset.Lacking)(nil).With(nil, gaps)
 }
 
 // missingDeletes is the state of Poll while it writes missing deletes.

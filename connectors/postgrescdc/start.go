@@ -54,7 +54,6 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	}
 	if stored == nil {
 		if t.wantsData(false) {
-			t.warnOlderRecords(ctx, t.tablesToRead(tables, nil))
 			return t.startOver(ctx, repl, srv, nil, "")
 		}
 		start, err := t.beginStream(ctx, repl, srv)
@@ -83,8 +82,7 @@ func (t *task) begin(ctx context.Context, repl *pgconn.PgConn, tables []server.C
 	case unfinished && t.wantsData(false):
 		return t.beginUnfinished(ctx, repl, srv, tables, stored)
 	case t.s.Snapshot.Mode == settings.SnapshotAlways:
-		t.warnMissingDeletes("snapshot.mode=always does so at each start")
-		return t.startOver(ctx, repl, srv, stored, "")
+		return t.startOver(ctx, repl, srv, stored, coverage.GapStartedOver)
 	}
 	stored.Incremental = stored.Incremental.Resume(nil)
 	return t.notifySkipped(&startPoint{offset: *stored}), nil
@@ -104,7 +102,11 @@ func (t *task) checkOffset(ctx context.Context, conn, repl *pgconn.PgConn, store
 // afterwards, "" for nothing.
 func (t *task) startOver(ctx context.Context, repl *pgconn.PgConn, srv server.Identity, was *offset.Offset, gap coverage.Gap) (*startPoint, error) {
 	v := t.checker.latest.Load()
-	if was != nil {
+	var lacking *offset.Lacking
+	if was == nil {
+		lacking = t.olderRecords(ctx, t.tablesToRead(v.Captured(), nil))
+	} else {
+		lacking = was.Lacking
 		conn, err := t.openCatalog(ctx)
 		if err == nil {
 			v, err = t.checkAtStart(ctx, conn, coverage.Turn{First: true, AnyInserts: true})
@@ -117,9 +119,7 @@ func (t *task) startOver(ctx context.Context, repl *pgconn.PgConn, srv server.Id
 	if err != nil {
 		return nil, err
 	}
-	if start.offset.Inserts = v.Inserts(); was != nil {
-		start.offset.Lacking = t.lackingAfterSnapshot(v, was.Lacking, gap)
-	}
+	start.offset.Inserts, start.offset.Lacking = v.Inserts(), t.lackingAfterSnapshot(v, lacking, gap)
 	return start, nil
 }
 

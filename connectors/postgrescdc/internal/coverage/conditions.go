@@ -17,16 +17,15 @@ import (
 
 // The kinds of conditions, which are those of the task's warnings.
 const (
-	KindNoMatch      = "filter_matches_nothing"
-	KindUnpublished  = "tables_not_published"
-	KindNoIdentity   = "table_without_replica_identity"
-	KindOperations   = "operations_not_published"
-	KindUnlogged     = "tables_unlogged"
-	KindNotViaRoot   = "partitions_not_under_root"
-	KindOwnTopics    = "partitions_have_own_topics"
-	KindUnread       = "snapshot_due"
-	KindGap          = "deletes_missing"
-	KindAlteredTwice = "publication_altered"
+	KindNoMatch     = "filter_matches_nothing"
+	KindUnpublished = "tables_not_published"
+	KindNoIdentity  = "table_without_replica_identity"
+	KindOperations  = "operations_not_published"
+	KindUnlogged    = "tables_unlogged"
+	KindNotViaRoot  = "partitions_not_under_root"
+	KindOwnTopics   = "partitions_have_own_topics"
+	KindUnread      = "snapshot_due"
+	KindGap         = "deletes_missing"
 )
 
 // Condition is a reason why a topic is not complete, or why statements of the application fail.

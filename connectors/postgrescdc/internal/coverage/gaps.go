@@ -21,6 +21,8 @@ const (
 	GapTruncated   Gap = "truncated"
 	GapRenamed     Gap = "renamed"
 	GapSlotLost    Gap = "slot_lost"
+	GapStartedOver Gap = "started_over"
+	GapAltered     Gap = "publication_altered"
 	GapRepeated    Gap = "repeated"
 	// GapUnrepairable is left by a search for deleted rows that could not find all.
 	GapUnrepairable Gap = "unrepairable"
@@ -33,6 +35,8 @@ var gapCauses = map[Gap]string{
 	GapTruncated:    "the table or one of its partitions was truncated, and no record says so (see skipped.operations)",
 	GapRenamed:      "the table was changed while it had another name",
 	GapSlotLost:     "the stream could not continue, and a new snapshot was taken",
+	GapStartedOver:  "a new snapshot was taken although the topic has records, because there is no offset to continue from or snapshot.mode is always",
+	GapAltered:      "the options of the publication were set between two checks and are the same again, so operations may have been left out meanwhile",
 	GapRepeated:     "a snapshot has repeated rows, and nothing identifies them without a key",
 	GapUnrepairable: "not all deleted rows can be found in the topic, since it has lost its first records or has records with other keys",
 }

@@ -356,20 +356,19 @@ const maxOffsetBytes = 256 << 10
 // WarnMissing is the kind of warnings about deleted rows that remain in topics.
 const WarnMissing = "deletes_missing"
 
-// haveRecordsTimeout limits HaveRecords, which runs when the task starts.
+// haveRecordsTimeout limits WithRecords, which runs when the task starts.
 const haveRecordsTimeout = 10 * time.Second
 
 // errRecordFound stops reading a topic at its first record.
 var errRecordFound = errors.New("record found")
 
-// HaveRecords reports whether a topic of the tables has a committed record. If the cluster does not respond
-// in time, the result is false.
-func HaveRecords(ctx context.Context, s *settings.Settings, worker map[string]string, tables []server.CapturedTable) bool {
+// WithRecords returns the names of the tables whose topics have a committed record, as far as the cluster responds in time.
+func WithRecords(ctx context.Context, s *settings.Settings, worker map[string]string, tables []server.CapturedTable) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, haveRecordsTimeout)
 	defer cancel()
 	cluster, err := openCluster(ctx, s, worker)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer cluster.Close()
 	existing, _ := cluster.Topics(ctx)
@@ -383,8 +382,8 @@ func HaveRecords(ctx context.Context, s *settings.Settings, worker map[string]st
 			_, err = cluster.Replay(ctx, topic, partitionsOf(of), nil, func(int32, *kafka.Record) error { return errRecordFound })
 		}
 		if errors.Is(err, errRecordFound) {
-			return true
+			names = append(names, c.Name.String())
 		}
 	}
-	return false
+	return names
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/connectors/postgrescdc/types"
 )
 
 // Reasons why the primary key of a table cannot be the record key.
@@ -103,7 +104,10 @@ func (t *Plan) warnings() []Warning {
 		Why: "their records are spread over all partitions without any ordering, and log compaction cannot work; add a primary key, or name columns in message.key.columns"}
 	if len(t.Key) == 0 {
 		keyless.Columns = []string{t.Name}
-		if t.Relation.has("id") {
+		switch id := slices.IndexFunc(t.Described, func(c types.Column) bool { return c.Name == "id" }); {
+		case id >= 0 && !t.Described[id].NotNull:
+			keyless.Why += ". A primary key makes id required, which a schema registry refuses unless the compatibility of the topic's subject is FORWARD or NONE"
+		case id >= 0:
 			keyless.SQL = "ALTER TABLE " + t.Relation.Name.SQL() + " ADD PRIMARY KEY (id);"
 		}
 	}
