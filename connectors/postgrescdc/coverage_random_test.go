@@ -258,6 +258,13 @@ func (h *history) settle() {
 		})
 		v := t.checker.latest.Load()
 		waits := slices.ContainsFunc(p.Lacking.Waiting(), func(d offset.Due) bool { c := v.Named(d.Name); return c != nil && t.mayRead(c, d) })
+		for name, gap := range p.Lacking.AllGaps() {
+			c := v.Named(name)
+			waits = waits || c != nil && t.repairs(c, gap) && t.mayRead(c, offset.Due{Name: name})
+		}
+		if waits {
+			h.exec("SELECT txid_current()") // makes the server write the end of its WAL
+		}
 		if quiet++; p.Requests != last || waits || v.Inserts() != p.Inserts {
 			quiet, last = 0, p.Requests
 		}

@@ -232,7 +232,9 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	c.rows = rows.Bytes()
 	c.index(size)
 	r.width = chunkWidth{table: t.Name, rows: len(c.keys), bytes: len(c.rows)}
-	return server.Run(ctx, conn, "ROLLBACK") // nothing that a filter did outlasts the chunk
+	// Nothing that a filter did outlasts the chunk. The stream only reaches WAL that is flushed, and reading may have pruned
+	// pages. An idle server flushes that after 15 seconds, or soon after a transaction with an ID has committed.
+	return server.Run(ctx, conn, "ROLLBACK; SELECT pg_catalog.txid_current() WHERE pg_catalog.pg_current_wal_flush_lsn() < '"+c.HighWatermark.String()+"'")
 }
 
 // readWatermark sets the high watermark of the transaction's snapshot and the transactions running in it.
