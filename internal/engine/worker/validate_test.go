@@ -236,16 +236,13 @@ func TestDefaultConvertersAreThoseOfTheWorker(t *testing.T) {
 
 func TestGroupsOfSinks(t *testing.T) {
 	s := newSetting(t)
+	name := s.o.Group
+	s.o.Group = "connect-" + name
 	w := s.start(t)
 	for key, config := range map[string]map[string]string{
-		"name":                       source("connector.class", "FakeSink", "topics", "t", "name", strings.TrimPrefix(s.o.Group, "connect-")),
+		"name":                       source("connector.class", "FakeSink", "topics", "t", "name", name),
 		"consumer.override.group.id": source("connector.class", "FakeSink", "topics", "t", "name", "n", "consumer.override.group.id", s.o.Group),
 	} {
-		w.o.Group = s.o.Group
-		if key == "name" {
-			w.o.Group = "connect-" + s.o.Group
-			config["name"] = s.o.Group
-		}
 		_, err := w.Create(testkit.Deadline(t), config["name"], config, "")
 		if status(err) != 400 || !strings.Contains(err.Error(), "onnect worker group") {
 			t.Errorf("%s: %v", key, err)
