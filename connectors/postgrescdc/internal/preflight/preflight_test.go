@@ -157,7 +157,7 @@ var problems = []problem{
 	{name: "key outside of the identity", setup: owned + "CREATE TABLE a (id int PRIMARY KEY, v text)", pairs: []string{"message.key.columns", "public.a:v"}, find: "message.key.columns names columns that are not part of the replica identity of public.a"},
 	{name: "large values", setup: owned + "CREATE TABLE a (id int PRIMARY KEY, v text); ALTER TABLE a ALTER v SET STORAGE EXTERNAL; INSERT INTO a VALUES (1, repeat('x', 10000))", find: "tables have TOASTed values: public.a"},
 	{name: "read a column", setup: "CREATE TABLE a (id int PRIMARY KEY, v text, hidden text); GRANT SELECT (id) ON a TO @role", pairs: []string{"column.exclude.list", "public.a.hidden"}, find: "may not read public.a", fatal: true},
-	{name: "no key", setup: owned + "CREATE TABLE a (id int, v text); ALTER TABLE a REPLICA IDENTITY FULL", find: "tables have no key: public.a"},
+	{name: "no key", setup: owned + "CREATE TABLE a (id int NOT NULL, v text); ALTER TABLE a REPLICA IDENTITY FULL", find: "tables have no key: public.a"},
 	{name: "sender timeout", setup: "ALTER ROLE @role SET wal_sender_timeout = '5s'", find: "wal_sender_timeout is 5s, but status.update.interval.ms is 10s"},
 	{name: "connection limit", attributes: "REPLICATION CONNECTION LIMIT 2", find: "is limited to 2 connections", fatal: true},
 	{name: "one connection", attributes: "REPLICATION CONNECTION LIMIT 1", find: "is limited to 1 connections", fatal: true},
