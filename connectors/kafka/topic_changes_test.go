@@ -3,7 +3,6 @@
 package kafka
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -17,11 +16,6 @@ func (w *testCluster) replace(topic string) {
 	w.t.Helper()
 	if err := w.cluster.DeleteTopic(w.ctx, topic); err != nil {
 		w.t.Fatal(err)
-	}
-	for _, err := w.cluster.Topic(w.ctx, topic); !errors.Is(err, kafka.ErrUnknownTopic); _, err = w.cluster.Topic(w.ctx, topic) {
-		if w.ctx.Err() != nil {
-			w.t.Fatal(err)
-		}
 	}
 	w.create(topic, 1)
 }

@@ -75,14 +75,34 @@ func (c *Cluster) awaitTopic(ctx context.Context, topic string) error {
 	}
 }
 
-// DeleteTopic deletes a topic; it succeeds if the topic does not exist.
+// DeleteTopic deletes a topic; it succeeds if the topic does not exist. It returns once the metadata no longer has the
+// topic, since EnsureTopic would take it for one that need not be created.
 func (c *Cluster) DeleteTopic(ctx context.Context, topic string) error {
+	old, _ := c.topic(ctx, topic, "Delete") // if this fails, so does the request below, with the better error
 	c.forget(topic)
 	err := c.admin(ctx, func(a sarama.ClusterAdmin) error { return a.DeleteTopic(topic) })
 	if err != nil && !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
 		return fmt.Errorf("delete topic %s: %w", topic, c.denied(err, onTopic("Delete", topic)))
 	}
-	return nil
+	return awaitDeletion(ctx, old.ID, func() (Topic, error) { return c.topic(ctx, topic, "Delete") })
+}
+
+// awaitDeletion waits until describe finds no topic, or one that has been created since: Kafka's controller confirms a
+// deletion before the brokers have learned of it. Before Kafka 2.8 topics have no ids, so that a new topic cannot be
+// recognised; hence the limit on attempts.
+func awaitDeletion(ctx context.Context, deleted TopicID, describe func() (Topic, error)) error {
+	for attempt := 0; ; attempt++ {
+		t, err := describe()
+		if errors.Is(err, ErrUnknownTopic) {
+			return nil
+		}
+		if err != nil || t.ID != deleted || deleted == (TopicID{}) && attempt >= unknownAttempts {
+			return err
+		}
+		if !pause(ctx, attempt) {
+			return fmt.Errorf("wait for the deletion of a topic: %w", context.Cause(ctx))
+		}
+	}
 }
 
 // GrowTopic increases the number of partitions.
