@@ -24,7 +24,7 @@ TAGS := browser,clients,cluster,extensions,kerberos,long,referee
 
 # What test-race and test-kafka run. These are fixed lists, so that they do not grow with each new test. test-long runs
 # all tests in both ways.
-RACE_PACKAGES  := ./internal/engine/... ./internal/broker ./internal/broker/group ./internal/kafka ./internal/schemaregistry/... \
+RACE_PACKAGES  := ./internal/engine/... ./internal/broker ./internal/broker/group ./internal/kafka ./internal/registry/... \
                   ./connectors/file ./connectors/kafka ./connectors/postgrescdc/internal/stream ./daemon/process
 RACE_TESTS     := TestCDCOrdersAsAvro TestCDCSignalsByREST TestCommandsOperateAWorker TestWorkersTakeOver \
                   TestJoinAfterRepartition TestInterruptedSnapshot TestInterruptedIncrementalSnapshot TestNobodyPolls
@@ -88,7 +88,7 @@ test-clients: ## clients for Python, Node.js and Go, which it installs (needs Py
 	@./test/needs.sh python node npm
 	./test/python/install.sh
 	./test/clients/install.sh
-	$(TEST) -tags clients ./test/clients ./internal/convert/avro/interop ./internal/schemaregistry/interop
+	$(TEST) -tags clients ./test/clients ./internal/format/avro/interop ./internal/registry/interop
 
 test-kafka: postgres ## a short suite on Apache Kafka, which it installs and starts (needs Java and Maven)
 	@./test/needs.sh java mvn
@@ -103,7 +103,7 @@ test-long: ## random kills, partitions, other versions, Debezium, fuzzing: hours
 	@KAFKA=$(KAFKA) ./test/long.sh $(AREA)
 
 postgres: ## say which PostgreSQL the tests use, and download one if none is installed
-	@$(GO) run ./connectors/postgrescdc/pgtest/which $(QUIET)
+	@$(GO) run ./internal/postgres/pgtest/which $(QUIET)
 
 reference: ## regenerate the tables of docs/reference, and config/connectd.properties
 	$(GO) test -count=1 -p 1 -run Reference ./config ./daemon ./internal/engine/rest ./internal/engine/metrics ./internal/engine/state ./test/house -update
@@ -115,7 +115,7 @@ bench: ## ratios against the bare client, the bare protocol and other Avro libra
 	@./test/needs.sh python
 	./test/python/install.sh
 	$(GO) run ./bench
-	$(GO) test -tags clients -run '^$$' -bench . ./internal/convert/avro/ ./internal/convert/avro/interop/
+	$(GO) test -tags clients -run '^$$' -bench . ./internal/format/avro/ ./internal/format/avro/interop/
 
 bench-stateful: ## stream jobs, compared with Kafka Streams (ARGS="-only cart -profile DIR" for some; needs Java and Maven)
 	@./test/needs.sh java mvn

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // cdcScenarios measure change data capture. All systems of a scenario read the same

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 const avroConverter = "io.confluent.connect.avro.AvroConverter"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/transforms"
 )
 
@@ -39,7 +39,7 @@ type statefulStep struct {
 
 	ctx     connect.Context
 	record  connect.Record
-	decoder convert.Decoder
+	decoder format.Decoder
 }
 
 func newStatefulStep(b *testing.B, job statefulJob) *statefulStep {

@@ -22,7 +22,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/kafka"
-	"github.com/connectd/connectd/internal/schemaregistry/server"
+	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/ui"
 )
 
@@ -61,7 +61,7 @@ type daemon struct {
 	release func()
 	// login is the sasl.jaas.config from a JAAS file; "" for none.
 	login   string
-	schemas *registry
+	schemas *registryService
 	server  *rest.Server
 	served  chan error
 	worker  *worker.Worker

@@ -16,20 +16,20 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/config"
-	schema "github.com/connectd/connectd/internal/avroschema"
-	"github.com/connectd/connectd/internal/convert/avro"
-	"github.com/connectd/connectd/internal/convert/registered"
 	"github.com/connectd/connectd/internal/engine/rest"
-	"github.com/connectd/connectd/internal/schemaregistry"
-	"github.com/connectd/connectd/internal/schemaregistry/server"
+	"github.com/connectd/connectd/internal/format/avro"
+	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/registered"
+	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/server"
 )
 
 // defaultRegistry is the schema registry of commands that run without a worker.
 const defaultRegistry = "http://127.0.0.1:8081"
 
-// registry is the schema registry of converters that do not set one: that of the worker's
+// registryService is the schema registry of converters that do not set one: that of the worker's
 // settings, or the embedded one.
-type registry struct {
+type registryService struct {
 	// url is empty if there is none.
 	url string
 	// topic is where the embedded registry stores its schemas.
@@ -52,7 +52,7 @@ type registry struct {
 
 // listenRegistry opens the listener of the embedded registry, unless the settings have a URL. This comes
 // first, since plugins are created with the URL.
-func listenRegistry(s config.Settings) (*registry, error) {
+func listenRegistry(s config.Settings) (*registryService, error) {
 	r := configuredRegistry(s)
 	if r.url != "" {
 		return r, nil
@@ -71,7 +71,7 @@ func listenRegistry(s config.Settings) (*registry, error) {
 }
 
 // listen opens the listeners of the embedded registry.
-func (r *registry) listen(s config.Settings, listener string) error {
+func (r *registryService) listen(s config.Settings, listener string) error {
 	scheme, address, err := config.Listener(listener, "http", "http", "https")
 	if err != nil {
 		return configError("%s: %w", config.RegistryListener, err)
@@ -105,8 +105,8 @@ func (r *registry) listen(s config.Settings, listener string) error {
 }
 
 // configuredRegistry returns the registry of the settings; its URL is empty if they have none.
-func configuredRegistry(s config.Settings) *registry {
-	r := &registry{settings: map[string]string{}, topic: s.String(config.RegistryTopic), url: strings.Join(s.List(config.RegistryURL), ",")}
+func configuredRegistry(s config.Settings) *registryService {
+	r := &registryService{settings: map[string]string{}, topic: s.String(config.RegistryTopic), url: strings.Join(s.List(config.RegistryURL), ",")}
 	for key, value := range s.Raw() {
 		if strings.HasPrefix(key, "schema.registry.") || strings.HasPrefix(key, "basic.auth.") || strings.HasPrefix(key, "bearer.auth.") {
 			r.settings[key] = value
@@ -116,7 +116,7 @@ func configuredRegistry(s config.Settings) *registry {
 }
 
 // public is the URL without its password.
-func (r *registry) public() string {
+func (r *registryService) public() string {
 	parts := strings.Split(r.url, ",")
 	for i, part := range parts {
 		if u, err := url.Parse(part); err == nil {
@@ -127,7 +127,7 @@ func (r *registry) public() string {
 }
 
 // describe returns the address for the startup summary.
-func (r *registry) describe() string {
+func (r *registryService) describe() string {
 	if r.listener != nil {
 		return r.url + " (embedded, stored in topic " + r.topic + ")"
 	}
@@ -135,7 +135,7 @@ func (r *registry) describe() string {
 }
 
 // start serves the embedded registry, which stores its schemas in the cluster.
-func (r *registry) start(ctx context.Context, clusterID string, o server.KafkaOptions) error {
+func (r *registryService) start(ctx context.Context, clusterID string, o server.KafkaOptions) error {
 	if r.listener == nil {
 		return nil
 	}
@@ -155,7 +155,7 @@ func (r *registry) start(ctx context.Context, clusterID string, o server.KafkaOp
 }
 
 // serve serves the embedded registry on a listener. If passwords are nil, everybody can use it.
-func (r *registry) serve(l net.Listener, passwords map[string]string, log *slog.Logger) {
+func (r *registryService) serve(l net.Listener, passwords map[string]string, log *slog.Logger) {
 	s := &http.Server{
 		Handler: r.schemas, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 5 * time.Minute,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug), // failed TLS handshakes
@@ -169,7 +169,7 @@ func (r *registry) serve(l net.Listener, passwords map[string]string, log *slog.
 }
 
 // failed returns a channel that receives the error of the embedded registry's HTTP server.
-func (r *registry) failed() <-chan error {
+func (r *registryService) failed() <-chan error {
 	if r == nil {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (r *registry) failed() <-chan error {
 }
 
 // stop shuts the embedded registry down, if it is running.
-func (r *registry) stop(ctx context.Context) error {
+func (r *registryService) stop(ctx context.Context) error {
 	if r == nil || r.listener == nil {
 		return nil
 	}
@@ -198,9 +198,9 @@ func (r *registry) stop(ctx context.Context) error {
 
 // client creates a client from a connector's properties. If they refer to the worker's registry,
 // the worker's settings are the defaults.
-func (r *registry) client(kind schemaregistry.Type, props map[string]string) (*schemaregistry.Client, error) {
+func (r *registryService) client(kind registry.Type, props map[string]string) (*registry.Client, error) {
 	if url := props["schema.registry.url"]; url != "" && url != r.url {
-		return schemaregistry.Open(kind, props)
+		return registry.Open(kind, props)
 	}
 	all := map[string]string{}
 	for _, from := range []map[string]string{r.settings, props} {
@@ -214,17 +214,17 @@ func (r *registry) client(kind schemaregistry.Type, props map[string]string) (*s
 	if r.own != nil {
 		all["schema.registry.url"], all["basic.auth.credentials.source"], all["basic.auth.user.info"] = r.ownURL, "USER_INFO", r.ownLogin
 	}
-	return schemaregistry.Open(kind, all)
+	return registry.Open(kind, all)
 }
 
 // converter is like client, with the signature that converters of a schema type need.
-func (r *registry) converter(kind schemaregistry.Type) func(props map[string]string) (registered.Registry, error) {
+func (r *registryService) converter(kind registry.Type) func(props map[string]string) (registered.Registry, error) {
 	return func(props map[string]string) (registered.Registry, error) { return r.client(kind, props) }
 }
 
 // find fetches a schema for ApplySchema.
-func (r *registry) find(ctx context.Context, props map[string]string, subject string, version int) (*schema.Schema, error) {
-	client, err := r.client(schemaregistry.Avro, props)
+func (r *registryService) find(ctx context.Context, props map[string]string, subject string, version int) (*schema.Schema, error) {
+	client, err := r.client(registry.Avro, props)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/test/harness"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/test/harness"
 )
 

@@ -34,7 +34,7 @@ killing() { CONNECTD_KILLS="$kills" "${go_test[@]}" -tags long "$@"; }
 
 area_core() {
   killing -skip "$cdc|$streams|$group" ./test
-  killing ./connect ./internal/broker/... ./internal/engine/... ./internal/kafka ./internal/convert/... ./connectors/kafka
+  killing ./connect ./internal/broker/... ./internal/engine/... ./internal/kafka ./internal/format/... ./connectors/kafka
 }
 
 area_cdc() {
@@ -50,7 +50,7 @@ area_postgres() {
   local major failed=""
   for major in ${POSTGRES:-13 14 15 16 17 18 19}; do
     export CONNECTD_TEST_POSTGRES_VERSION="$major"
-    go run ./connectors/postgrescdc/pgtest/which
+    go run ./internal/postgres/pgtest/which
     "${go_test[@]}" ./connectors/postgrescdc/... && "${go_test[@]}" -tags long -run "$cdc" ./test || failed="$failed $major"
   done
   [ -z "$failed" ] || { echo "Failed on PostgreSQL$failed" >&2; return 1; }

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/test/harness"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/java/javanum"
 	"github.com/connectd/connectd/internal/java/javatext"
 )
@@ -50,7 +50,7 @@ func castToText(a *connect.Arena, v connect.Value) (connect.Value, error) {
 	switch v.Kind() {
 	case connect.KindDate, connect.KindTime, connect.KindTimestamp, connect.KindBytes:
 		var err error
-		if text, _, err = (convert.SimpleHeader{}).FromConnectHeader(text, "", "", nil, v); err != nil {
+		if text, _, err = (format.SimpleHeader{}).FromConnectHeader(text, "", "", nil, v); err != nil {
 			return v, err
 		}
 	default:

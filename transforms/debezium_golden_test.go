@@ -14,7 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 )
 
 // event is a record in the format of the recordings: keys and values are the output of
@@ -46,14 +46,14 @@ func readEvents(t testing.TB, name string) []event {
 	return out
 }
 
-func jsonConverter(t testing.TB, schemas string) *convert.JSON {
+func jsonConverter(t testing.TB, schemas string) *format.JSON {
 	t.Helper()
-	list := connect.Plugins{Converters: convert.Plugins()}
+	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": schemas})
 	if err := errs.OrNil(); err != nil {
 		t.Fatal(err)
 	}
-	j, err := convert.NewJSON(c)
+	j, err := format.NewJSON(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func jsonConverter(t testing.TB, schemas string) *convert.JSON {
 }
 
 // record parses an event whose key and value contain their schemas.
-func (e *event) record(t testing.TB, j *convert.JSON, a *connect.Arena) connect.Record {
+func (e *event) record(t testing.TB, j *format.JSON, a *connect.Arena) connect.Record {
 	t.Helper()
 	r := connect.Record{Topic: e.Topic, Partition: connect.NoPartition, Timestamp: 1000}
 	read := func(text *string) (*connect.Schema, connect.Value) {
@@ -83,7 +83,7 @@ func (e *event) record(t testing.TB, j *convert.JSON, a *connect.Arena) connect.
 }
 
 // eventOf formats a record like the recordings.
-func eventOf(t testing.TB, j *convert.JSON, r *connect.Record) event {
+func eventOf(t testing.TB, j *format.JSON, r *connect.Record) event {
 	t.Helper()
 	write := func(s *connect.Schema, v connect.Value) *string {
 		if err := connect.Check(s, v); err != nil {
@@ -101,7 +101,7 @@ func eventOf(t testing.TB, j *convert.JSON, r *connect.Record) event {
 	}
 	e := event{Topic: r.Topic, Key: write(r.KeySchema, r.Key), Value: write(r.ValueSchema, r.Value), Headers: [][2]string{}}
 	for _, h := range r.Headers {
-		text, _, err := convert.SimpleHeader{}.FromConnectHeader(nil, r.Topic, h.Key, h.Schema, h.Value)
+		text, _, err := format.SimpleHeader{}.FromConnectHeader(nil, r.Topic, h.Key, h.Schema, h.Value)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 )
 
 // insertHeaderPlugin returns InsertHeader.
@@ -31,7 +31,7 @@ type insertHeader struct{ header connect.Header }
 func newInsertHeader(t connect.TransformContext) (connect.Transform, error) {
 	var a connect.Arena
 	name := t.Config.String("header")
-	s, v, err := convert.SimpleHeader{}.ToConnectHeader(&a, "", name, []byte(t.Config.String("value.literal")))
+	s, v, err := format.SimpleHeader{}.ToConnectHeader(&a, "", name, []byte(t.Config.String("value.literal")))
 	if err != nil {
 		return nil, fmt.Errorf("configure value.literal: %w", err)
 	}

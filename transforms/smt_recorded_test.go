@@ -16,7 +16,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -80,7 +80,7 @@ type recording struct {
 	inputs  map[string]recordedLine
 	cases   []recordedLine
 
-	with, without *convert.JSON
+	with, without *format.JSON
 }
 
 func readRecording(t *testing.T, name string) *recording {
@@ -108,14 +108,14 @@ func readRecording(t *testing.T, name string) *recording {
 }
 
 // nullsConverter returns a JsonConverter that does not replace nulls by defaults.
-func nullsConverter(t *testing.T, schemas string) *convert.JSON {
+func nullsConverter(t *testing.T, schemas string) *format.JSON {
 	t.Helper()
-	list := connect.Plugins{Converters: convert.Plugins()}
+	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": schemas, "replace.null.with.default": "false"})
 	if err := errs.OrNil(); err != nil {
 		t.Fatal(err)
 	}
-	j, err := convert.NewJSON(c)
+	j, err := format.NewJSON(c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/config/demo/shop"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // patience limits each step. A step takes about a second on an idle machine.

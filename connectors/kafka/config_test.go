@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -26,7 +26,7 @@ func wrongKeys(info connect.PluginInfo, props map[string]string) []string {
 
 func TestValidation(t *testing.T) {
 	source := Source(&kafka.Clusters{}).PluginInfo
-	sink := Sink(&kafka.Clusters{}, convert.Plugins()).PluginInfo
+	sink := Sink(&kafka.Clusters{}, format.Plugins()).PluginInfo
 	cases := []struct {
 		name   string
 		plugin connect.PluginInfo
@@ -77,7 +77,7 @@ func TestValidation(t *testing.T) {
 }
 
 func TestUnknownConverterHint(t *testing.T) {
-	sink := Sink(&kafka.Clusters{}, convert.Plugins())
+	sink := Sink(&kafka.Clusters{}, format.Plugins())
 	c, _ := sink.Config.Parse(map[string]string{topicKey: "out", targetKeyConv: "JsonConvertor"})
 	errs := sink.Validate(c)
 	if len(errs) != 1 || !strings.Contains(errs[0].Hint, "JsonConverter") {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -24,7 +24,7 @@ type writer struct {
 
 func (w *testCluster) writer(props map[string]string) *writer {
 	w.t.Helper()
-	plugin := Sink(w.pool, convert.Plugins())
+	plugin := Sink(w.pool, format.Plugins())
 	cfg, errs := plugin.Config.Parse(props)
 	if len(errs) > 0 {
 		w.t.Fatal(errs)
@@ -132,7 +132,7 @@ func TestSinkHeaders(t *testing.T) {
 // TestHeadersAreStringsForTransforms tests that conditions such as headers.kind == "order" work. If
 // headers were bytes, such a condition would be false for all records without any error.
 func TestHeadersAreStringsForTransforms(t *testing.T) {
-	list := connect.Plugins{Converters: convert.Plugins()}
+	list := connect.Plugins{Converters: format.Plugins()}
 	for name, defaults := range map[string]map[string]string{"source": Source(nil).Defaults, "sink": Sink(nil, nil).Defaults} {
 		c, err := list.Converter(defaults["header.converter"]).NewHeader(connect.ConverterContext{})
 		if err != nil {
@@ -254,7 +254,7 @@ func TestSinkIsFencedByNextTask(t *testing.T) {
 	if err := o.put(w.ctx, connect.Record{Value: connect.Bytes([]byte("old"))}); err != nil {
 		t.Fatal(err)
 	}
-	next := Sink(w.pool, convert.Plugins()).NewTask()
+	next := Sink(w.pool, format.Plugins()).NewTask()
 	if err := next.Start(w.ctx, o.task.t); err != nil {
 		t.Fatal(err)
 	}

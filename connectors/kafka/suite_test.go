@@ -9,7 +9,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -71,7 +71,7 @@ func TestSinkSuite(t *testing.T) {
 	connecttest.Sink(t, func(*testing.T) connecttest.SinkDriver {
 		topic := brokertest.Topic(t, "out")
 		return connecttest.SinkDriver{
-			Plugin: Sink(&kafka.Clusters{}, convert.Plugins()),
+			Plugin: Sink(&kafka.Clusters{}, format.Plugins()),
 			Config: map[string]string{topicKey: topic, targetServers: w.addr},
 			Record: func(i int, r *connect.Record) {
 				r.Key = connect.Bytes([]byte("k"))

@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // scene is a history with chosen events. Its tables have the columns id and v, and are checked only when it says so.

@@ -16,8 +16,8 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // outOfLine is a text longer than 2 kB even when compressed, so that the server stores it out of
@@ -103,11 +103,11 @@ func TestKeysOfAllTypes(t *testing.T) {
 }
 
 // plainJSON writes JSON without schemas: keys that differ in it differ with every converter.
-func plainJSON(t *testing.T) *convert.JSON {
+func plainJSON(t *testing.T) *format.JSON {
 	t.Helper()
-	list := connect.Plugins{Converters: convert.Plugins()}
+	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": "false"})
-	j, err := convert.NewJSON(c)
+	j, err := format.NewJSON(c)
 	if err := errors.Join(errs.OrNil(), err); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // standbyOf makes a standby of the world's server.

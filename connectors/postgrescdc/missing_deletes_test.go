@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -35,7 +35,7 @@ func newTopicsWorld(t *testing.T, ddl string, schemas bool, props map[string]str
 	w.props["topic.prefix"] = brokertest.Name(t, "srv")
 	w.kafka = map[string]string{"bootstrap.servers": brokertest.Start(t)}
 	w.warnings = connect.NewWarnings(testLog())
-	all := convert.Plugins()
+	all := format.Plugins()
 	plugin := all[slices.IndexFunc(all, func(p connect.ConverterPlugin) bool { return strings.HasSuffix(p.Class, ".JsonConverter") })]
 	config, errs := plugin.Config.Parse(map[string]string{"schemas.enable": fmt.Sprint(schemas)})
 	if err := errs.OrNil(); err != nil {

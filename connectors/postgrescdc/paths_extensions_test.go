@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // extensionCase is a column of an extension's type, with the schema and the values that Debezium

@@ -10,7 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // TestOneWarningForManyValues: values that are not written unchanged cause one line in the log per

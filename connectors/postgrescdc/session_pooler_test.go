@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // TestConnectionsAreProbed: the operating system closes connections whose peer is silent for too

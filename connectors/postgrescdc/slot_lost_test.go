@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 func TestReasonsOfLostSlots(t *testing.T) {

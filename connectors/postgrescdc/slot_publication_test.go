@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // neighbor returns another connector on the same database, with these settings changed.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // TestASlotThatWaitsForAStandby: a standby that never connects blocks the stream of a failover

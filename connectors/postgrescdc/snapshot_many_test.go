@@ -10,7 +10,7 @@ import (
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // manyTables is the number of tables: more than the test's server has locks for after leaveLocks.

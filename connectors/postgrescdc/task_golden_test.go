@@ -19,7 +19,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -119,7 +119,7 @@ func masked(s string) string {
 // rendered writes records as the recordings are, masked.
 func rendered(t *testing.T, records []connect.Record) map[string][]string {
 	t.Helper()
-	plugins := connect.Plugins{Converters: convert.Plugins()}
+	plugins := connect.Plugins{Converters: format.Plugins()}
 	plugin := plugins.Converter("org.apache.kafka.connect.json.JsonConverter")
 	cfg, errs := plugin.Config.Parse(map[string]string{"schemas.enable": "true"})
 	if len(errs) > 0 {
@@ -153,7 +153,7 @@ func rendered(t *testing.T, records []connect.Record) map[string][]string {
 			if strings.HasPrefix(kv.Key, "__connectd.") {
 				continue
 			}
-			b, _, err := convert.SimpleHeader{}.FromConnectHeader(nil, r.Topic, kv.Key, kv.Schema, kv.Value)
+			b, _, err := format.SimpleHeader{}.FromConnectHeader(nil, r.Topic, kv.Key, kv.Schema, kv.Value)
 			if err != nil {
 				t.Fatal(err)
 			}

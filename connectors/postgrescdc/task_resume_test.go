@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

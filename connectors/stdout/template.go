@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 )
 
 // part is literal text or a placeholder.
@@ -123,5 +123,5 @@ func appendPlain(dst []byte, v connect.Value) []byte {
 	if v.Kind() == connect.KindString {
 		return append(dst, v.Bytes()...)
 	}
-	return convert.AppendJSON(dst, v)
+	return format.AppendJSON(dst, v)
 }

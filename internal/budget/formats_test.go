@@ -13,13 +13,13 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	"github.com/connectd/connectd/internal/convert"
-	"github.com/connectd/connectd/internal/convert/avro"
-	"github.com/connectd/connectd/internal/convert/jsonschema"
-	"github.com/connectd/connectd/internal/convert/protobuf"
-	"github.com/connectd/connectd/internal/convert/registered"
-	"github.com/connectd/connectd/internal/schemaregistry"
-	"github.com/connectd/connectd/internal/schemaregistry/server"
+	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/jsonschema"
+	"github.com/connectd/connectd/internal/format/protobuf"
+	"github.com/connectd/connectd/internal/format/registered"
+	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -30,9 +30,9 @@ type shape struct {
 	cycle          bool
 }
 
-// format is a type of schemas.
-type format struct {
-	kind schemaregistry.Type
+// formatCase is a type of schemas.
+type formatCase struct {
+	kind registry.Type
 	// text writes a shape whose leaf is one of two incompatible types.
 	text func(s shape, other bool) string
 	// empty is the shortest message.
@@ -40,10 +40,10 @@ type format struct {
 }
 
 var (
-	avroFormat     = format{schemaregistry.Avro, avroText, ""}
-	jsonFormat     = format{schemaregistry.JSON, jsonText, "{}"}
-	protobufFormat = format{schemaregistry.Protobuf, protobufText, "\x00"}
-	formats        = []format{avroFormat, jsonFormat, protobufFormat}
+	avroFormat     = formatCase{registry.Avro, avroText, ""}
+	jsonFormat     = formatCase{registry.JSON, jsonText, "{}"}
+	protobufFormat = formatCase{registry.Protobuf, protobufText, "\x00"}
+	formats        = []formatCase{avroFormat, jsonFormat, protobufFormat}
 )
 
 // list joins n texts, in which § is their number from 1 and @ the next one.
@@ -107,7 +107,7 @@ func newBench(t testing.TB) *bench {
 }
 
 // register posts a schema on the goroutine of the test. id is 0 if it is refused.
-func (b *bench) register(f format, query, text string) (id int, answer string) {
+func (b *bench) register(f formatCase, query, text string) (id int, answer string) {
 	body, err := json.Marshal(map[string]string{"schemaType": string(f.kind), "schema": text})
 	testkit.Must(b.t, err)
 	request := httptest.NewRequest(http.MethodPost, "/subjects/in-value/versions"+query, strings.NewReader(string(body)))
@@ -122,17 +122,17 @@ func (b *bench) register(f format, query, text string) (id int, answer string) {
 	return registered.ID, response.Body.String()
 }
 
-func (b *bench) converter(f format, props map[string]string) connect.Converter {
-	open := func(props map[string]string) (registered.Registry, error) { return schemaregistry.Open(f.kind, props) }
-	return b.create(map[schemaregistry.Type]connect.ConverterPlugin{
-		schemaregistry.Avro:     avro.Plugin(avro.PluginOptions{Open: open, DefaultURL: b.url}),
-		schemaregistry.JSON:     jsonschema.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
-		schemaregistry.Protobuf: protobuf.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
+func (b *bench) converter(f formatCase, props map[string]string) connect.Converter {
+	open := func(props map[string]string) (registered.Registry, error) { return registry.Open(f.kind, props) }
+	return b.create(map[registry.Type]connect.ConverterPlugin{
+		registry.Avro:     avro.Plugin(avro.PluginOptions{Open: open, DefaultURL: b.url}),
+		registry.JSON:     jsonschema.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
+		registry.Protobuf: protobuf.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
 	}[f.kind], props)
 }
 
 func (b *bench) envelope() connect.Converter {
-	return b.create(*(&connect.Plugins{Converters: convert.Plugins()}).Converter("json"), nil)
+	return b.create(*(&connect.Plugins{Converters: format.Plugins()}).Converter("json"), nil)
 }
 
 func (b *bench) create(p connect.ConverterPlugin, props map[string]string) connect.Converter {

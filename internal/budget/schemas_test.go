@@ -11,9 +11,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	"github.com/connectd/connectd/internal/convert/jsonschema"
-	"github.com/connectd/connectd/internal/convert/protobuf"
-	"github.com/connectd/connectd/internal/convert/registered"
+	"github.com/connectd/connectd/internal/format/jsonschema"
+	"github.com/connectd/connectd/internal/format/protobuf"
+	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -82,7 +82,7 @@ func elements(n int, each string) string {
 
 // hostile is a schema and a message that would cost far more than their size.
 type hostile struct {
-	format
+	formatCase
 	schema, body string
 	reader       string // reader.schema
 	want         string // a part of the error of registry or converter; "" for none
@@ -143,12 +143,12 @@ func TestHostileSchemas(t *testing.T) {
 		for name, c := range cases {
 			t.Run(string(c.kind)+"/"+name, func(t *testing.T) {
 				defer testkit.Bounded(t, testkit.Large)()
-				newBench(t).register(c.format, "?normalize=true", c.schema)
+				newBench(t).register(c.formatCase, "?normalize=true", c.schema)
 				b := newBench(t)
-				id, got := b.register(c.format, "", c.schema)
+				id, got := b.register(c.formatCase, "", c.schema)
 				if id != 0 {
 					got = ""
-					if err := b.read(b.converter(c.format, map[string]string{"reader.schema": c.reader}), message(id, c.body)); err != nil {
+					if err := b.read(b.converter(c.formatCase, map[string]string{"reader.schema": c.reader}), message(id, c.body)); err != nil {
 						got = err.Error()
 					}
 				}
@@ -162,7 +162,7 @@ func TestHostileSchemas(t *testing.T) {
 
 func TestHostileComparisons(t *testing.T) {
 	for name, c := range map[string]struct {
-		format
+		formatCase
 		text string // in which ? is 1 and then 2
 	}{
 		"branches":   {avroFormat, "[" + list(3000, record("R§v?", ""), ",") + "]"},
@@ -175,10 +175,10 @@ func TestHostileComparisons(t *testing.T) {
 		t.Run(string(c.kind)+"/"+name, func(t *testing.T) {
 			defer testkit.Bounded(t, testkit.Large)()
 			b := newBench(t)
-			if id, answer := b.register(c.format, "", strings.ReplaceAll(c.text, "?", "1")); id == 0 {
+			if id, answer := b.register(c.formatCase, "", strings.ReplaceAll(c.text, "?", "1")); id == 0 {
 				t.Fatal(end(answer))
 			}
-			if _, answer := b.register(c.format, "", strings.ReplaceAll(c.text, "?", "2")); !strings.Contains(answer, `"error_code":409`) {
+			if _, answer := b.register(c.formatCase, "", strings.ReplaceAll(c.text, "?", "2")); !strings.Contains(answer, `"error_code":409`) {
 				t.Error(end(answer))
 			}
 		})
@@ -202,7 +202,7 @@ func TestHostileEnvelopes(t *testing.T) {
 }
 
 // fuzz registers two versions of a schema, decodes a message with the first, and writes its value in all formats.
-func fuzz(f *testing.F, of format, schema, body string) {
+func fuzz(f *testing.F, of formatCase, schema, body string) {
 	small := shape{levels: 2, fields: 2}
 	f.Add(of.text(small, false), of.text(small, true), of.empty+either(of.empty == "", "", "\x00"))
 	f.Add(schema, schema, body)
@@ -238,7 +238,7 @@ const (
 func FuzzProtobuf(f *testing.F) { fuzz(f, protobufFormat, protobufSeed, protobufSeedBody) }
 
 // fuzzFormat compares two schemas and decodes a message without a registry, and so tries far more inputs in the same time.
-func fuzzFormat(f *testing.F, of format, with registered.Format, schema, body string) {
+func fuzzFormat(f *testing.F, of formatCase, with registered.Format, schema, body string) {
 	small := shape{levels: 2, fields: 2, cycle: true}
 	f.Add(of.text(small, false), of.text(small, true), of.empty)
 	f.Add(schema, schema, body)

@@ -108,8 +108,8 @@ var methods = map[string]function{
 	"YearDay":    ofTime(func(t time.Time) int64 { return int64(t.YearDay()) }),
 	"Unix":       ofTime(time.Time.Unix),
 	"UnixMilli":  ofTime(time.Time.UnixMilli),
-	"Format":     {1, 1, textType, format},
-	"FormatZone": {2, 2, textType, format},
+	"Format":     {1, 1, textType, formatTime},
+	"FormatZone": {2, 2, textType, formatTime},
 }
 
 func methodNames() []string {
@@ -130,8 +130,8 @@ func ofTime(do func(time.Time) int64) function {
 	}}
 }
 
-// format writes a timestamp by a layout of Go's package time, in UTC or a named zone.
-func format(e *Env, args []connect.Value) (connect.Value, error) {
+// formatTime writes a timestamp by a layout of Go's package time, in UTC or a named zone.
+func formatTime(e *Env, args []connect.Value) (connect.Value, error) {
 	if !isTime(args[0]) {
 		return args[0], fmt.Errorf("a timestamp is needed, this is %s; date() makes one", args[0].Kind())
 	}

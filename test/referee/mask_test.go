@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/avroschema"
+	"github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/test/harness"
 )
 

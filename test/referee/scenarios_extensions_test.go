@@ -7,7 +7,7 @@ package referee
 import (
 	"testing"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // TestExtensionTypes compares the types of PostGIS and pgvector.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	schema "github.com/connectd/connectd/internal/avroschema"
+	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 )
 
 // node converts the values of one part of the schema.

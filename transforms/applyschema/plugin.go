@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	schema "github.com/connectd/connectd/internal/avroschema"
-	"github.com/connectd/connectd/internal/convert/avro"
+	"github.com/connectd/connectd/internal/format/avro"
+	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/textfile"
 )
 

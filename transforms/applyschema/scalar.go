@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
-	schema "github.com/connectd/connectd/internal/avroschema"
+	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/java/javatext"
 )
 

@@ -7,7 +7,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // Database is the name of the database that has the table orders.

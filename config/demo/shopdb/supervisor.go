@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/config/demo/shop"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -345,7 +345,7 @@ func planTable(t testing.TB, cat *Catalog, columns []Column, m Modes) *tablePlan
 
 func newConverter(t testing.TB) connect.Converter {
 	t.Helper()
-	list := connect.Plugins{Converters: convert.Plugins()}
+	list := connect.Plugins{Converters: format.Plugins()}
 	plugin := list.Converter("JsonConverter")
 	c, errs := plugin.Config.Parse(map[string]string{"schemas.enable": "true"})
 	if errs != nil {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -54,7 +54,7 @@ func (b browsed) produce(partition int32, rs ...kafka.Record) {
 
 func (b browsed) read(q Query) Result {
 	b.t.Helper()
-	r, err := Read(testkit.Deadline(b.t), b.cluster, &connect.Plugins{Converters: convert.Plugins()}, nil, b.topic, q)
+	r, err := Read(testkit.Deadline(b.t), b.cluster, &connect.Plugins{Converters: format.Plugins()}, nil, b.topic, q)
 	testkit.Must(b.t, err)
 	return r
 }
@@ -175,7 +175,7 @@ func (r refusing) ToConnect(*connect.Arena, string, []byte) (*connect.Schema, co
 func TestTypesOfSchemas(t *testing.T) {
 	data := []byte{0, 0, 0, 0, 1, 'a'}
 	other, broken := refusing{reason: "schema type is PROTOBUF, not AVRO"}, refusing{reason: "the message ends early"}
-	d := decoder{values: []connect.Converter{other, other, convert.ByteArray{}}}
+	d := decoder{values: []connect.Converter{other, other, format.ByteArray{}}}
 	if got := d.text("t", false, nil, data); got != (Text{Format: "protobuf", Text: `"AAAAAAFh"`, Size: 6, SchemaID: 1}) {
 		t.Errorf("got %+v", got)
 	}

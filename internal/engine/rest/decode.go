@@ -15,9 +15,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/connectorjson"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/textfile"
 )
 
@@ -236,7 +236,7 @@ func decodePositions(r *http.Request) ([]connect.Position, error) {
 		return nil, err
 	}
 	var a connect.Arena
-	v, err := convert.ParseJSON(&a, body)
+	v, err := format.ParseJSON(&a, body)
 	if err != nil {
 		return nil, fmt.Errorf("parse request: %w", err)
 	}
@@ -256,7 +256,7 @@ func parsePositions(text json.RawMessage) ([]connect.Position, error) {
 		return nil, nil
 	}
 	var a connect.Arena
-	list, err := convert.ParseJSON(&a, text)
+	list, err := format.ParseJSON(&a, text)
 	if err != nil {
 		return nil, fmt.Errorf("parse request: %w", err)
 	}

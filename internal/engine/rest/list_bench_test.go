@@ -17,10 +17,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/transforms"
@@ -48,7 +48,7 @@ func startIdle(b *testing.B, connectors int) *worker.Worker {
 	cluster, err := kafka.Open(ctx, settings)
 	testkit.Must(b, err)
 	b.Cleanup(func() { testkit.Must(b, cluster.Close()) })
-	plugins := &connect.Plugins{Converters: convert.Plugins(), Transforms: transforms.Plugins(), Sources: []connect.SourcePlugin{{
+	plugins := &connect.Plugins{Converters: format.Plugins(), Transforms: transforms.Plugins(), Sources: []connect.SourcePlugin{{
 		PluginInfo: connect.PluginInfo{Class: "org.example.Idle", Version: "1", Config: connect.Define(connect.StringKey("database.hostname", "", ""), connect.PasswordKey("database.password", ""))},
 		New:        func() connect.Connector { return idleSource{} },
 	}}}

@@ -23,10 +23,10 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/file"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/test/differences"
@@ -93,7 +93,7 @@ func startLive(t *testing.T) live {
 	cluster, err := kafka.Open(testkit.Deadline(t), settings)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, cluster.Close()) })
-	converters := convert.Plugins()
+	converters := format.Plugins()
 	plugins := &connect.Plugins{
 		Sources: []connect.SourcePlugin{file.SourcePlugin()}, Sinks: []connect.SinkPlugin{file.SinkPlugin()},
 		Predicates: transforms.Predicates(), Converters: converters,

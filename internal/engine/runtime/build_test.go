@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/format"
 )
 
 // shown is a key in the response to a validation request.
@@ -65,7 +65,7 @@ func TestKeysEqualThoseOfKafkaConnect(t *testing.T) {
 func TestConfigurationMistakes(t *testing.T) {
 	const jsonConverter = "org.apache.kafka.connect.json.JsonConverter"
 	plugins := &connect.Plugins{
-		Converters: convert.Plugins(),
+		Converters: format.Plugins(),
 		Sources: []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "org.example.FileSourceConnector",
 			Config: connect.Define(connect.ConfigKey{Name: "file", Type: connect.TypeConfigString, Required: true})}, NewTask: func() connect.SourceTask { return nil }}},
 		Transforms: []connect.TransformPlugin{{PluginInfo: connect.PluginInfo{Class: "Sum", Config: connect.Define()},
@@ -118,7 +118,7 @@ func TestConfigurationMistakes(t *testing.T) {
 // A plugin panics when it is created, and a placeholder was not resolved.
 func TestPanicOfAPluginAndUnresolvedPlaceholder(t *testing.T) {
 	plugins := &connect.Plugins{
-		Converters: convert.Plugins(),
+		Converters: format.Plugins(),
 		Sources:    []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "Source", Config: connect.Define()}}},
 		Transforms: []connect.TransformPlugin{{PluginInfo: connect.PluginInfo{Class: "Panics", Config: connect.Define()},
 			New: func(connect.TransformContext) (connect.Transform, error) { panic("a mistake of the plugin") }}},
@@ -203,7 +203,7 @@ func TestStepsThatSinksCannotHave(t *testing.T) {
 			New: func(connect.TransformContext) (connect.Transform, error) { return s, nil }}
 	}
 	plugins := &connect.Plugins{
-		Converters: convert.Plugins(),
+		Converters: format.Plugins(),
 		Sinks:      []connect.SinkPlugin{{PluginInfo: connect.PluginInfo{Class: "Out", Config: connect.Define()}, NewTask: func() connect.SinkTask { return nil }}},
 		Transforms: []connect.TransformPlugin{step("Join", joiner{}), step("Window", closer{})},
 	}
@@ -234,7 +234,7 @@ func TestRepartitionedIsSetAfterRepartition(t *testing.T) {
 			}}
 	}
 	plugins := &connect.Plugins{
-		Converters: convert.Plugins(),
+		Converters: format.Plugins(),
 		Sources:    []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "In", Config: connect.Define()}, NewTask: func() connect.SourceTask { return nil }}},
 		Transforms: []connect.TransformPlugin{step("Sum", sum()), step("Repartition", repartitioner{})},
 	}

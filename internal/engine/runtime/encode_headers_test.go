@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 )
 
 func TestSharedHeadersAreEncodedOnce(t *testing.T) {
@@ -20,7 +20,7 @@ func TestSharedHeadersAreEncodedOnce(t *testing.T) {
 		}
 		return hs
 	}
-	w := &topicWriter{header: headerCodec{HeaderConverter: convert.SimpleHeader{}}}
+	w := &topicWriter{header: headerCodec{HeaderConverter: format.SimpleHeader{}}}
 	tx := &transaction{}
 	shared := text("1", "22")
 	write := func(topic string, hs []connect.Header) (out []string, encoded bool) {
@@ -66,7 +66,7 @@ func TestSharedHeadersAreEncodedOnce(t *testing.T) {
 // A batch can be reused before the transaction with its records is committed.
 func TestEncodedHeadersAreCopies(t *testing.T) {
 	t.Parallel()
-	w := &topicWriter{header: headerCodec{HeaderConverter: convert.SimpleHeader{}}}
+	w := &topicWriter{header: headerCodec{HeaderConverter: format.SimpleHeader{}}}
 	name, value := []byte("id"), []byte("963")
 	hs := []connect.Header{{Key: connect.StringOf(name).Str(), Schema: connect.StringSchema, Value: connect.StringOf(value)}}
 	out, f := w.headers(&transaction{}, &connect.Record{Topic: "t", Headers: hs})

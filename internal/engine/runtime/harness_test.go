@@ -15,9 +15,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -95,7 +95,7 @@ func (h *taskHarness) create(name string, partitions int32, configs map[string]s
 }
 
 func (h *taskHarness) plugins() *connect.Plugins {
-	p := &connect.Plugins{Converters: append(convert.Plugins(), h.converters...)}
+	p := &connect.Plugins{Converters: append(format.Plugins(), h.converters...)}
 	p.Sources = []connect.SourcePlugin{{
 		PluginInfo: connect.PluginInfo{Class: "MemorySource", Config: connect.Define()}, UsesConverters: h.decodes, OutputTopic: h.outputTopic,
 		NewTask: func() connect.SourceTask { return &memorySourceTask{m: h.source, batch: h.batch} },

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
+	"github.com/connectd/connectd/internal/format"
 )
 
 // A trace begins with the text that users of Kafka Connect search for. Trace and log have the content of the failed
@@ -148,7 +148,7 @@ func TestComputedContentIsHidden(t *testing.T) {
 
 // quotingConverter returns a converter that refuses every value and quotes it.
 func quotingConverter() connect.ConverterPlugin {
-	p := convert.Plugins()[0]
+	p := format.Plugins()[0]
 	p.Class, p.Aliases = "Quoting", nil
 	p.New = func(connect.ConverterContext) (connect.Converter, error) { return quoting{}, nil }
 	return p

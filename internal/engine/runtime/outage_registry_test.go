@@ -13,15 +13,15 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
-	"github.com/connectd/connectd/internal/convert/avro"
-	"github.com/connectd/connectd/internal/convert/cloudevents"
-	"github.com/connectd/connectd/internal/convert/jsonschema"
-	"github.com/connectd/connectd/internal/convert/protobuf"
-	"github.com/connectd/connectd/internal/convert/registered"
+	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/cloudevents"
+	"github.com/connectd/connectd/internal/format/jsonschema"
+	"github.com/connectd/connectd/internal/format/protobuf"
+	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/kafka"
-	"github.com/connectd/connectd/internal/schemaregistry"
-	"github.com/connectd/connectd/internal/schemaregistry/server"
+	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -61,15 +61,15 @@ func newFlakyRegistry(t *testing.T) *flakyRegistry {
 	}))
 	listener.Start()
 	t.Cleanup(listener.Close)
-	open := func(kind schemaregistry.Type) func(map[string]string) (registered.Registry, error) {
-		return func(props map[string]string) (registered.Registry, error) { return schemaregistry.Open(kind, props) }
+	open := func(kind registry.Type) func(map[string]string) (registered.Registry, error) {
+		return func(props map[string]string) (registered.Registry, error) { return registry.Open(kind, props) }
 	}
 	f.converters = []connect.ConverterPlugin{
-		avro.Plugin(avro.PluginOptions{Open: open(schemaregistry.Avro), DefaultURL: listener.URL}),
-		jsonschema.Plugin(registered.Options{Open: open(schemaregistry.JSON), DefaultURL: listener.URL}),
-		protobuf.Plugin(registered.Options{Open: open(schemaregistry.Protobuf), DefaultURL: listener.URL}),
+		avro.Plugin(avro.PluginOptions{Open: open(registry.Avro), DefaultURL: listener.URL}),
+		jsonschema.Plugin(registered.Options{Open: open(registry.JSON), DefaultURL: listener.URL}),
+		protobuf.Plugin(registered.Options{Open: open(registry.Protobuf), DefaultURL: listener.URL}),
 	}
-	f.converters = append(f.converters, cloudevents.Plugin(append(convert.Plugins(), f.converters...), listener.URL))
+	f.converters = append(f.converters, cloudevents.Plugin(append(format.Plugins(), f.converters...), listener.URL))
 	return f
 }
 

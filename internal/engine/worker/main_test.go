@@ -20,10 +20,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -226,7 +226,7 @@ func (w *world) plugins() *connect.Plugins {
 	)
 	connector := func() connect.Connector { return &fakeConnector{w: w} }
 	return &connect.Plugins{
-		Converters: convert.Plugins(),
+		Converters: format.Plugins(),
 		Sources: []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "test.FakeSourceConnector", Version: "7", Config: keys}, New: connector,
 			CheckOffset: func(p connect.Position) error {
 				if v, ok := p.Offset.Get("position"); ok && v.Int() < 0 {

@@ -9,9 +9,9 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -267,5 +267,5 @@ func shown(v connect.Value) string {
 	if v.Kind() == connect.KindString {
 		return v.Str()
 	}
-	return string(convert.AppendJSON(nil, v))
+	return string(format.AppendJSON(nil, v))
 }

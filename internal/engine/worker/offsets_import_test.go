@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/convert"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -24,7 +24,7 @@ func TestOffsetsOfStandaloneWorkers(t *testing.T) {
 		testkit.Must(t, err)
 		var out []string
 		for _, p := range ps {
-			out = append(out, string(convert.AppendJSON(convert.AppendJSON(nil, p.Partition), p.Offset)))
+			out = append(out, string(format.AppendJSON(format.AppendJSON(nil, p.Partition), p.Offset)))
 		}
 		return strings.Join(out, " ")
 	}

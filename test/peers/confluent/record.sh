@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Records what Confluent's converters and schemas do, with its own classes, for the tests of internal/jsonschema,
-# internal/protoschema, internal/convert/jsonschema and internal/convert/protobuf. Needs java 17, mvn and git. Confluent's artifacts are not on Maven Central, so the
+# Records what Confluent's converters and schemas do, with its own classes, for the tests of internal/format/jsonschema/jsonschema,
+# internal/format/protobuf/protoschema, internal/format/jsonschema and internal/format/protobuf. Needs java 17, mvn and git. Confluent's artifacts are not on Maven Central, so the
 # sources are compiled.
 #    record.sh [DIR]    keeps the build in DIR, by default a new directory
 set -euo pipefail

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records what Debezium's CloudEventsConverter writes and reads, for the tests of internal/convert/cloudevents.
+# Records what Debezium's CloudEventsConverter writes and reads, for the tests of internal/format/cloudevents.
 # Needs java 17 and mvn.
 #    cloudevents.sh [DIR]    keeps the jars in DIR, by default a new directory
 set -euo pipefail
@@ -10,4 +10,4 @@ for of in debezium confluent; do
 done
 javac -nowarn -proc:none -d "$dir/classes" -cp "$dir/debezium/*:$dir/confluent/*" "$here/CloudEvents.java"
 java -Duser.timezone=UTC -cp "$dir/classes:$dir/debezium/*:$dir/confluent/*" CloudEvents \
-  "$here/../../../internal/convert/cloudevents/testdata/events.jsonl"
+  "$here/../../../internal/format/cloudevents/testdata/events.jsonl"

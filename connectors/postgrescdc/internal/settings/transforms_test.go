@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/convert"
-	"github.com/connectd/connectd/internal/convert/avro"
-	"github.com/connectd/connectd/internal/convert/jsonschema"
-	"github.com/connectd/connectd/internal/convert/protobuf"
-	"github.com/connectd/connectd/internal/convert/registered"
+	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/jsonschema"
+	"github.com/connectd/connectd/internal/format/protobuf"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
 func TestNullSettings(t *testing.T) {
@@ -46,7 +46,7 @@ func TestNullSettingsKnowEveryName(t *testing.T) {
 	t.Parallel()
 	keepNull := map[string]string{"replace.null.with.default": "false", "ignore.default.for.nullables": "true"}
 	tried := 0
-	for _, p := range convert.Plugins(avro.Plugin(avro.PluginOptions{}), jsonschema.Plugin(registered.Options{}), protobuf.Plugin(registered.Options{})) {
+	for _, p := range format.Plugins(avro.Plugin(avro.PluginOptions{}), jsonschema.Plugin(registered.Options{}), protobuf.Plugin(registered.Options{})) {
 		for key, value := range keepNull {
 			if p.Config.Key(key) == nil {
 				continue

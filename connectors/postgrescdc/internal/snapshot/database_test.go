@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

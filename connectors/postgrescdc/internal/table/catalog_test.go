@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 func TestLoadAfterWaitsForTheTransaction(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
-	"github.com/connectd/connectd/connectors/postgrescdc/pgtest"
+	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
 // TestRelationMustHaveOldColumns: a column that is older than every transaction of the slot must be in

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package format
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/java/javanum"
+)
+
+// typed is a value with its guessed schema; both are zero for null.
+type typed struct {
+	schema *connect.Schema
+	value  connect.Value
+}
+
+var (
+	errNotComposite = errors.New("not a list or a map")
+	errTooDeep      = errors.New("nests too deeply")
+)
+
+// headerParser guesses the type of a text like Values.parseString of Kafka Connect 4.3, with one
+// difference: a text is only a number, a date or a word such as true if it would be written as the
+// same text. Kafka Connect reads 0012 as 12, and only the first number of 1::2 and 1,2.
+type headerParser struct {
+	tokens
+	depth int
+}
+
+// parseHeader returns the guessed schema and value. Lists and maps whose elements
+// have no common type have no schema. The only error is errTooDeep.
+func parseHeader(text string) (*connect.Schema, connect.Value, error) {
+	if text == "" {
+		return connect.StringSchema, connect.String(""), nil
+	}
+	p := headerParser{tokens: tokens{text: text}}
+	t, err := p.parse(false)
+	return t.schema, t.value, err
+}
+
+// parse parses one value. embedded is false for the whole text, which is a string if it is nothing
+// else.
+func (p *headerParser) parse(embedded bool) (typed, error) {
+	if !p.more() {
+		return typed{}, nil
+	}
+	if embedded && p.accept(`"`) {
+		return p.quoted(), nil
+	}
+	switch {
+	case p.literal("null", embedded):
+		return typed{}, nil
+	case p.literal("true", embedded):
+		return typed{connect.BooleanSchema, connect.Bool(true)}, nil
+	case p.literal("false", embedded):
+		return typed{connect.BooleanSchema, connect.Bool(false)}, nil
+	}
+	start := p.mark()
+	t, err := p.composite()
+	if !errors.Is(err, errNotComposite) {
+		return t, err
+	}
+	p.rewind(start)
+	if !embedded {
+		return whole(p.text), nil
+	}
+	token := p.take()
+	if blank(token) {
+		return typed{connect.StringSchema, connect.String(token)}, nil
+	}
+	return p.element(trim(token))
+}
+
+// whole parses a text that is neither a list nor a map.
+func whole(text string) typed {
+	if t, ok := canonicalISO(text); ok {
+		return t
+	}
+	if t, ok := parseNumber(text); ok {
+		return t
+	}
+	return typed{connect.StringSchema, connect.String(text)}
+}
+
+// literal consumes a word if it is the whole text or the whole element.
+func (p *headerParser) literal(word string, embedded bool) bool {
+	if !embedded {
+		return p.text == word
+	}
+	start := p.mark()
+	if p.accept(word) {
+		return true
+	}
+	p.rewind(start)
+	return false
+}
+
+// composite parses a list or a map; errNotComposite means that it is neither.
+func (p *headerParser) composite() (typed, error) {
+	if p.depth++; p.depth > maxDepth {
+		return typed{}, errTooDeep
+	}
+	defer func() { p.depth-- }()
+	if p.accept("[") {
+		return p.list()
+	}
+	if p.accept("{") {
+		return p.mapping()
+	}
+	return typed{}, errNotComposite
+}
+
+// quoted parses up to the closing quote. The content can be a date or a time; otherwise it is a
+// string.
+func (p *headerParser) quoted() typed {
+	var b strings.Builder
+	for p.more() && !p.accept(`"`) {
+		b.WriteString(p.take())
+	}
+	if t, ok := canonicalISO(b.String()); ok {
+		return t
+	}
+	return typed{connect.StringSchema, connect.String(b.String())}
+}
+
+// element parses an unquoted scalar in a list or a map. A time consists of five tokens, since
+// colons are delimiters.
+func (p *headerParser) element(token string) (typed, error) {
+	start := p.mark()
+	if rest, ok := p.takeN(4); ok {
+		if t, ok := canonicalISO(token + rest); ok {
+			return t, nil
+		}
+	}
+	p.rewind(start)
+	if t, ok := canonicalISO(token); ok {
+		return t, nil
+	}
+	if t, ok := parseNumber(token); ok {
+		return t, nil
+	}
+	return typed{}, errNotComposite
+}
+
+// canonicalISO is parseISO for texts that would be written identically.
+func canonicalISO(text string) (typed, bool) {
+	if text == "" || text[0] < '0' || text[0] > '9' {
+		return typed{}, false
+	}
+	t, ok := parseISO(text)
+	return t, ok && string(appendISO(nil, t.value)) == text
+}
+
+// parseNumber returns the smallest type that would be written as the same text: an integer,
+// float32, float64, or a decimal for integers beyond 64 bits.
+func parseNumber(text string) (typed, bool) {
+	if text == "" || text[0] != '-' && (text[0] < '0' || text[0] > '9') {
+		return typed{}, false
+	}
+	d, err := connect.ParseDecimal(text)
+	if err != nil {
+		return typed{}, false
+	}
+	if n, ok := exactInt(d); ok && strconv.FormatInt(n, 10) == text {
+		return smallest(n), true
+	}
+	if f := toFloat32(d); d.Scale != 0 && string(javanum.AppendFloat(nil, f)) == text {
+		return typed{connect.Float32Schema, connect.Float32(f)}, true
+	}
+	if f := d.Float(); d.Scale != 0 && string(javanum.AppendDouble(nil, f)) == text {
+		return typed{connect.Float64Schema, connect.Float64(f)}, true
+	}
+	if d.Scale != 0 || string(javanum.AppendDecimal(nil, d)) != text {
+		return typed{}, false
+	}
+	return typed{connect.DecimalSchema(0).MustBuild(), connect.DecimalValue(d)}, true
+}
+
+func smallest(n int64) typed {
+	switch {
+	case n == int64(int8(n)):
+		return typed{connect.Int8Schema, connect.Int8(int8(n))}
+	case n == int64(int16(n)):
+		return typed{connect.Int16Schema, connect.Int16(int16(n))}
+	case n == int64(int32(n)):
+		return typed{connect.Int32Schema, connect.Int32(int32(n))}
+	default:
+		return typed{connect.Int64Schema, connect.Int64(n)}
+	}
+}
