@@ -49,3 +49,31 @@ func TestNothingPointsToAnUnpublishedAddress(t *testing.T) {
 		}
 	}
 }
+
+// texts are the Go files, docs and scripts of the repository by path.
+func texts(t *testing.T) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, s := range sources(t) {
+		all[s.path] = s.text
+	}
+	root := filepath.Join("..", "..")
+	for _, pattern := range []string{"*.md", "Makefile", "*/*.md", "*/*/*.md", "*/*/*/*.md", "*/*.sh", "*/*/*.sh", "config/*", "internal/ui/assets/*"} {
+		paths, err := filepath.Glob(filepath.Join(root, pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range paths {
+			text, err := os.ReadFile(path)
+			if err != nil {
+				continue // a directory
+			}
+			rel, err := filepath.Rel(root, path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			all[filepath.ToSlash(rel)] = string(text)
+		}
+	}
+	return all
+}

@@ -17,9 +17,9 @@ import (
 // raisers name the parts of connectd for users, by directory. The first that matches counts.
 var raisers = [][2]string{
 	{"connectors/postgrescdc", "PostgreSQL connector"}, {"connectors/file", "file connectors"}, {"connectors/kafka", "Kafka connectors"},
-	{"connectors/", "other connectors"}, {"transforms", "transforms"}, {"internal/convert", "converters"},
+	{"connectors/", "other connectors"}, {"transforms", "transforms"}, {"internal/format", "converters"},
 	{"internal/engine/runtime", "any task"}, {"internal/engine/state", "any task"}, {"internal/kafka", "any task"},
-	{"internal/broker", "embedded broker"}, {"internal/schemaregistry", "embedded registry"}, {"internal/", "worker"}, {"daemon", "worker"},
+	{"internal/broker", "embedded broker"}, {"internal/registry", "embedded registry"}, {"internal/", "worker"}, {"daemon", "worker"},
 }
 
 var (

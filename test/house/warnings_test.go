@@ -14,7 +14,7 @@ import (
 
 // onlyWarnings are the directories whose problems concern the data or progress of a connector.
 var onlyWarnings = []string{
-	"connectors/", "transforms/", "internal/convert/", "internal/expr/", "internal/kafka/",
+	"connectors/", "transforms/", "internal/format/", "internal/expr/", "internal/kafka/",
 	"internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/",
 }
 
