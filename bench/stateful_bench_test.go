@@ -15,7 +15,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/engine/state"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/transforms"
 )
 
@@ -39,7 +39,7 @@ type statefulStep struct {
 
 	ctx     connect.Context
 	record  connect.Record
-	decoder format.Decoder
+	decoder connectjson.Decoder
 }
 
 func newStatefulStep(b *testing.B, job statefulJob) *statefulStep {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/textfile"
 )
 
@@ -178,10 +178,10 @@ func (t *testRecord) record() (connect.Record, error) {
 		r.Topic = *t.Topic
 	}
 	var err error
-	if r.Key, err = format.ParseJSON(new(connect.Arena), t.Key); err != nil {
+	if r.Key, err = connectjson.Parse(new(connect.Arena), t.Key); err != nil {
 		return r, err
 	}
-	if r.Value, err = format.ParseJSON(new(connect.Arena), t.Value); err != nil {
+	if r.Value, err = connectjson.Parse(new(connect.Arena), t.Value); err != nil {
 		return r, err
 	}
 	if t.Timestamp != nil {
@@ -234,15 +234,15 @@ func (t *testRecord) diff(r *connect.Record) (string, error) {
 		return "", err
 	}
 	same := func(a, b connect.Value) bool {
-		return bytes.Equal(format.AppendJSON(nil, a), format.AppendJSON(nil, b))
+		return bytes.Equal(connectjson.Append(nil, a), connectjson.Append(nil, b))
 	}
 	switch {
 	case t.Topic != nil && *t.Topic != r.Topic:
 		return fmt.Sprintf("topic is %s, want %s", r.Topic, *t.Topic), nil
 	case t.Key != nil && !same(want.Key, r.Key):
-		return fmt.Sprintf("key is %s, want %s", format.AppendJSON(nil, r.Key), t.Key), nil
+		return fmt.Sprintf("key is %s, want %s", connectjson.Append(nil, r.Key), t.Key), nil
 	case t.Value != nil && !same(want.Value, r.Value):
-		return fmt.Sprintf("value is %s, want %s", format.AppendJSON(nil, r.Value), format.AppendJSON(nil, want.Value)), nil
+		return fmt.Sprintf("value is %s, want %s", connectjson.Append(nil, r.Value), connectjson.Append(nil, want.Value)), nil
 	case t.Timestamp != nil && want.Timestamp != r.Timestamp:
 		return fmt.Sprintf("timestamp is %d, want %d", r.Timestamp, want.Timestamp), nil
 	}
@@ -250,5 +250,5 @@ func (t *testRecord) diff(r *connect.Record) (string, error) {
 }
 
 func describeRecord(r *connect.Record) string {
-	return fmt.Sprintf(`{"topic":%q,"key":%s,"value":%s,"timestamp":%d}`, r.Topic, format.AppendJSON(nil, r.Key), format.AppendJSON(nil, r.Value), r.Timestamp)
+	return fmt.Sprintf(`{"topic":%q,"key":%s,"value":%s,"timestamp":%d}`, r.Topic, connectjson.Append(nil, r.Key), connectjson.Append(nil, r.Value), r.Timestamp)
 }

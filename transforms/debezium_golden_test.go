@@ -15,6 +15,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // event is a record in the format of the recordings: keys and values are the output of
@@ -46,14 +47,14 @@ func readEvents(t testing.TB, name string) []event {
 	return out
 }
 
-func jsonConverter(t testing.TB, schemas string) *format.JSON {
+func jsonConverter(t testing.TB, schemas string) *connectjson.Converter {
 	t.Helper()
 	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": schemas})
 	if err := errs.OrNil(); err != nil {
 		t.Fatal(err)
 	}
-	j, err := format.NewJSON(c)
+	j, err := connectjson.NewConverter(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,7 @@ func jsonConverter(t testing.TB, schemas string) *format.JSON {
 }
 
 // record parses an event whose key and value contain their schemas.
-func (e *event) record(t testing.TB, j *format.JSON, a *connect.Arena) connect.Record {
+func (e *event) record(t testing.TB, j *connectjson.Converter, a *connect.Arena) connect.Record {
 	t.Helper()
 	r := connect.Record{Topic: e.Topic, Partition: connect.NoPartition, Timestamp: 1000}
 	read := func(text *string) (*connect.Schema, connect.Value) {
@@ -83,7 +84,7 @@ func (e *event) record(t testing.TB, j *format.JSON, a *connect.Arena) connect.R
 }
 
 // eventOf formats a record like the recordings.
-func eventOf(t testing.TB, j *format.JSON, r *connect.Record) event {
+func eventOf(t testing.TB, j *connectjson.Converter, r *connect.Record) event {
 	t.Helper()
 	write := func(s *connect.Schema, v connect.Value) *string {
 		if err := connect.Check(s, v); err != nil {

@@ -10,7 +10,7 @@ import (
 	"regexp"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // outboxJSON converts JSON payloads to values with a schema that is inferred from the payload.
@@ -21,7 +21,7 @@ type outboxJSON struct {
 	nulls    bool   // keep null members, as optional bytes
 	empty    bool   // keep empty arrays, as arrays of optional strings
 
-	decoder format.Decoder
+	decoder connectjson.Decoder
 	shapes  map[string]*connect.Schema
 	shape   []byte
 }

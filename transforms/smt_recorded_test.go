@@ -17,6 +17,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -80,7 +81,7 @@ type recording struct {
 	inputs  map[string]recordedLine
 	cases   []recordedLine
 
-	with, without *format.JSON
+	with, without *connectjson.Converter
 }
 
 func readRecording(t *testing.T, name string) *recording {
@@ -108,14 +109,14 @@ func readRecording(t *testing.T, name string) *recording {
 }
 
 // nullsConverter returns a JsonConverter that does not replace nulls by defaults.
-func nullsConverter(t *testing.T, schemas string) *format.JSON {
+func nullsConverter(t *testing.T, schemas string) *connectjson.Converter {
 	t.Helper()
 	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": schemas, "replace.null.with.default": "false"})
 	if err := errs.OrNil(); err != nil {
 		t.Fatal(err)
 	}
-	j, err := format.NewJSON(c)
+	j, err := connectjson.NewConverter(c)
 	if err != nil {
 		t.Fatal(err)
 	}

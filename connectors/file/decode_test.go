@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
-func jsonOf(v connect.Value) string { return string(format.AppendJSON(nil, v)) }
+func jsonOf(v connect.Value) string { return string(connectjson.Append(nil, v)) }
 
 func nowAt(at time.Time) func() time.Time { return func() time.Time { return at } }
 

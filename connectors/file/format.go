@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // shownBytes is the maximum length of a line in an error message.
@@ -25,7 +25,7 @@ type decoder struct {
 	format    string
 	replace   bool // replace invalid bytes by U+FFFD
 	separator byte
-	json      format.Decoder
+	json      connectjson.Decoder
 }
 
 // decode sets the value of the record. header is only used for CSV.

@@ -17,6 +17,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -103,11 +104,11 @@ func TestKeysOfAllTypes(t *testing.T) {
 }
 
 // plainJSON writes JSON without schemas: keys that differ in it differ with every converter.
-func plainJSON(t *testing.T) *format.JSON {
+func plainJSON(t *testing.T) *connectjson.Converter {
 	t.Helper()
 	list := connect.Plugins{Converters: format.Plugins()}
 	c, errs := list.Converter("JsonConverter").Config.Parse(map[string]string{"schemas.enable": "false"})
-	j, err := format.NewJSON(c)
+	j, err := connectjson.NewConverter(c)
 	if err := errors.Join(errs.OrNil(), err); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/stdio"
 )
 
@@ -38,7 +38,7 @@ func (t *task) Start(_ context.Context, c connect.SinkTaskContext) error {
 		}
 		t.parts, t.line = parts, t.appendTemplate
 	default:
-		t.line = func(dst []byte, r *connect.Record) []byte { return format.AppendJSON(dst, r.Value) }
+		t.line = func(dst []byte, r *connect.Record) []byte { return connectjson.Append(dst, r.Value) }
 	}
 	return nil
 }
@@ -77,11 +77,11 @@ func appendPretty(dst []byte, r *connect.Record) []byte {
 	if r.Timestamp != connect.NoTimestamp {
 		dst = time.UnixMilli(r.Timestamp).UTC().AppendFormat(append(dst, ' '), "2006-01-02T15:04:05.000Z")
 	}
-	dst = format.AppendJSON(append(dst, " key="...), r.Key)
-	dst = format.AppendJSON(append(dst, " value="...), r.Value)
+	dst = connectjson.Append(append(dst, " key="...), r.Key)
+	dst = connectjson.Append(append(dst, " value="...), r.Value)
 	for i := range r.Headers {
 		dst = append(append(dst, " header."...), r.Headers[i].Key...)
-		dst = format.AppendJSON(append(dst, '='), r.Headers[i].Value)
+		dst = connectjson.Append(append(dst, '='), r.Headers[i].Value)
 	}
 	return dst
 }

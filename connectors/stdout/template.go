@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // part is literal text or a placeholder.
@@ -123,5 +123,5 @@ func appendPlain(dst []byte, v connect.Value) []byte {
 	if v.Kind() == connect.KindString {
 		return append(dst, v.Bytes()...)
 	}
-	return format.AppendJSON(dst, v)
+	return connectjson.Append(dst, v)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 var conversions = map[string]function{
@@ -116,7 +116,7 @@ func textOf(e *Env, v connect.Value) (connect.Value, error) {
 }
 
 func toJSON(e *Env, args []connect.Value) (connect.Value, error) {
-	b := format.AppendJSON(nil, args[0])
+	b := connectjson.Append(nil, args[0])
 	if err := e.grow(len(b)); err != nil {
 		return args[0], err
 	}
@@ -131,8 +131,8 @@ func fromJSON(e *Env, args []connect.Value) (connect.Value, error) {
 	if err := e.grow(args[0].Len() * entrySize / 2); err != nil {
 		return args[0], err
 	}
-	v, err := format.ParseJSON(e.Arena, args[0].Bytes())
-	var syntax *format.SyntaxError
+	v, err := connectjson.Parse(e.Arena, args[0].Bytes())
+	var syntax *connectjson.SyntaxError
 	if errors.As(err, &syntax) {
 		return v, fmt.Errorf("the text is not JSON: %w", err)
 	}

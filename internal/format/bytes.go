@@ -2,7 +2,10 @@
 
 package format
 
-import "github.com/connectd/connectd/connect"
+import (
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/java/javatext"
+)
 
 // ByteArray is the ByteArrayConverter, which passes bytes through. It is safe for concurrent use.
 type ByteArray struct{}
@@ -15,7 +18,7 @@ func (ByteArray) FromConnect(dst []byte, _ string, s *connect.Schema, v connect.
 	case v.IsNull():
 		return dst, true, nil
 	case v.Kind() != connect.KindBytes:
-		return dst, false, connect.DataErrorf("ByteArrayConverter is not compatible with objects of type class %s", javaClasses[v.Kind()])
+		return dst, false, connect.DataErrorf("ByteArrayConverter is not compatible with objects of type class %s", javatext.ClassName(v.Kind()))
 	}
 	return append(dst, v.Bytes()...), false, nil
 }

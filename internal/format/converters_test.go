@@ -3,7 +3,6 @@
 package format
 
 import (
-	"bytes"
 	"encoding/hex"
 	"math"
 	"testing"
@@ -182,68 +181,5 @@ func TestStringReplacesWhatIsNotText(t *testing.T) {
 	data := []byte("plain")
 	if _, v, _ := (&String{}).ToConnect(nil, "t", data); &v.Bytes()[0] != &data[0] {
 		t.Error("plain text was copied")
-	}
-}
-
-func TestLRUDropsWhatWasNotUsed(t *testing.T) {
-	l := newLRU[string, int](2)
-	l.put("a", 1)
-	l.put("b", 2)
-	l.get("a")
-	l.put("c", 3)
-	if _, ok := l.get("b"); ok {
-		t.Error("the entry used least is still there")
-	}
-	if v, ok := l.get("a"); !ok || v != 1 {
-		t.Error("an entry in use was dropped")
-	}
-	none := newLRU[string, int](0)
-	none.put("a", 1)
-	if _, ok := none.get("a"); ok {
-		t.Error("a cache of size 0 keeps entries")
-	}
-}
-
-func TestHeaderTextsAreNotCut(t *testing.T) {
-	for _, text := range []string{"1::2", "10:15:30Z", "1,2", "0012", "+49123", "1234-56-78", "2026-01-01,2026-01-02", "1.10", "[0012, 1]", `["2020-13-45"]`} {
-		s, v, err := SimpleHeader{}.ToConnectHeader(new(connect.Arena), "t", "h", []byte(text))
-		out, _, werr := SimpleHeader{}.FromConnectHeader(nil, "t", "h", s, v)
-		if err != nil || werr != nil || string(out) != text {
-			t.Errorf("%s becomes %s, %v, %v", text, out, err, werr)
-		}
-	}
-}
-
-// Kafka Connect 4.3 writes dates before 1970-01-02 as a time.
-func TestHeadersWithOldDates(t *testing.T) {
-	for want, v := range map[string]connect.Value{
-		"1965-03-01": connect.Date(-1767), "1970-01-01": connect.Date(0), "00:00:01.000Z": connect.Time(1000),
-		"1969-12-31T23:59:59.000Z": connect.Timestamp(-1000), "1970-01-01T00:00:01.000Z": connect.Timestamp(1000),
-	} {
-		if out, _, err := (SimpleHeader{}).FromConnectHeader(nil, "t", "h", nil, v); err != nil || string(out) != want {
-			t.Errorf("%s, %v; want %s", out, err, want)
-		}
-	}
-}
-
-func TestHeaderThatNestsTooDeeplyStaysBytes(t *testing.T) {
-	data := bytes.Repeat([]byte("["), 100_000)
-	s, v, err := SimpleHeader{}.ToConnectHeader(new(connect.Arena), "t", "h", data)
-	if err != nil || s != connect.BytesSchema || !bytes.Equal(v.Bytes(), data) {
-		t.Errorf("got %s, %v", s, err)
-	}
-}
-
-func TestHeaderOfAStruct(t *testing.T) {
-	s := connect.NewStruct("s").
-		Field("a", connect.NewSchema(connect.TypeInt8).Optional().Default(connect.Int8(4)).MustBuild()).
-		Field("q\"", connect.BytesSchema).MustBuild()
-	v := connect.StructValue(&connect.Struct{Schema: s, Values: []connect.Value{connect.Null(), connect.Bytes([]byte{1})}})
-	out, null, err := SimpleHeader{}.FromConnectHeader(nil, "t", "h", s, v)
-	if err != nil || null || string(out) != `{"a":4,"q\"":"AQ=="}` {
-		t.Errorf("got %s, %v", out, err)
-	}
-	if out, _, _ := (SimpleHeader{}).FromConnectHeader(nil, "t", "h", nil, connect.Bytes([]byte{1, 2})); string(out) != "AQI=" {
-		t.Errorf("bytes: got %s", out)
 	}
 }

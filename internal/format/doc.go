@@ -7,12 +7,18 @@
 // appends the bytes to the buffer of the batch. If no transform has changed the value in between,
 // its original bytes are reused.
 //
-// The converters produce the same bytes as those of Kafka Connect: JsonConverter with its envelope
-// of schema and payload, StringConverter, ByteArrayConverter, the number converters, and
-// SimpleHeaderConverter, which guesses the type of a text. Where Kafka Connect silently loses data
-// (integers beyond 64 bits, a payload that contradicts its schema), the value is kept exactly or
-// rejected.
+// This package has the simple converters: StringConverter, ByteArrayConverter, the number converters,
+// BinaryDataConverter, and SimpleHeaderConverter, which guesses the type of a text. They produce the
+// same bytes as those of Kafka Connect. Plugins lists them. Each other format has a directory:
 //
-// ParseJSON and AppendJSON, the two halves of the schemaless JsonConverter, are exported for
-// connectors that read and write lines of JSON.
+//	json/         the JSON codec, and JsonConverter
+//	avro/         AvroConverter; its schemas are in avro/avroschema
+//	protobuf/     ProtobufConverter; its schemas are in protobuf/protoschema
+//	jsonschema/   JsonSchemaConverter; its schemas are in jsonschema/jschema
+//	cloudevents/  Debezium's CloudEventsConverter
+//
+// They share two packages:
+//
+//	registered/   what a converter with a schema registry does in any format: subjects, ids, caches
+//	payload/      errors that name the field of a value
 package format

@@ -7,10 +7,13 @@ import (
 	"encoding/base64"
 	"errors"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/java/javatext"
 )
+
+const millisPerDay = 86_400_000
 
 // SimpleHeader is the SimpleHeaderConverter: headers are written as text without a schema, and the
 // type is guessed when they are read. It is safe for concurrent use.
@@ -51,7 +54,7 @@ func appendHeader(dst []byte, v connect.Value, inner bool) []byte {
 		return appendQuoted(dst, v.Bytes())
 	case connect.KindBytes:
 		if inner {
-			return appendBase64(dst, v.Bytes())
+			return append(base64.StdEncoding.AppendEncode(append(dst, '"'), v.Bytes()), '"')
 		}
 		return base64.StdEncoding.AppendEncode(dst, v.Bytes())
 	case connect.KindArray:
@@ -120,5 +123,30 @@ func appendISO(dst []byte, v connect.Value) []byte {
 		return t.AppendFormat(dst, "2006-01-02")
 	default:
 		return t.AppendFormat(dst, "2006-01-02T15:04:05.000Z")
+	}
+}
+
+// PlainHeader passes the bytes of headers through without guessing a type. Valid UTF-8 is read as a
+// string, so that predicates and transforms can use it, everything else as bytes. Other values are
+// written as by SimpleHeader.
+type PlainHeader struct{ SimpleHeader }
+
+// FromConnectHeader appends bytes and strings unchanged; null has no bytes.
+func (h PlainHeader) FromConnectHeader(dst []byte, topic, key string, s *connect.Schema, v connect.Value) ([]byte, bool, error) {
+	if v.Kind() == connect.KindBytes {
+		return append(dst, v.Bytes()...), false, nil
+	}
+	return h.SimpleHeader.FromConnectHeader(dst, topic, key, s, v)
+}
+
+// ToConnectHeader returns a string or bytes that alias data; nil is null.
+func (PlainHeader) ToConnectHeader(_ *connect.Arena, _, _ string, data []byte) (*connect.Schema, connect.Value, error) {
+	switch {
+	case data == nil:
+		return nil, connect.Value{}, nil
+	case utf8.Valid(data):
+		return connect.OptionalStringSchema, connect.StringOf(data), nil
+	default:
+		return connect.OptionalBytesSchema, connect.Bytes(data), nil
 	}
 }

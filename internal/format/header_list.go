@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // list parses the elements of a list after its opening bracket.
@@ -65,6 +66,9 @@ func (p *headerParser) mapping() (typed, error) {
 	return typed{}, errNotComposite
 }
 
+// manyKeys is the number of entries from which on a repeated key is found with an index.
+const manyKeys = 24
+
 // entryList collects the entries of a map. A repeated key keeps its first position and gets the last value.
 type entryList struct {
 	all []connect.MapEntry
@@ -82,10 +86,10 @@ func (l *entryList) put(k, v connect.Value) {
 
 // find returns the position of a key, or -1 if it is to be appended.
 func (l *entryList) find(k connect.Value) int {
-	if len(l.all) < manyMembers {
+	if len(l.all) < manyKeys {
 		return slices.IndexFunc(l.all, func(e connect.MapEntry) bool { return connect.Equal(e.Key, k) })
 	}
-	text := func(k connect.Value) string { return string(AppendJSON([]byte{byte(k.Kind())}, k)) }
+	text := func(k connect.Value) string { return string(connectjson.Append([]byte{byte(k.Kind())}, k)) }
 	if l.index == nil {
 		l.index = map[string]int{}
 		for i, e := range l.all {

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/java/javatext"
 )
 
 // Number is the converter of one number type, or of booleans: big endian, with the size of the
@@ -36,7 +37,7 @@ func (n *Number) FromConnect(dst []byte, _ string, s *connect.Schema, v connect.
 		return dst, true, nil
 	}
 	if v.Kind() != n.kind {
-		return dst, false, connect.DataErrorf("Failed to serialize to %s (was class %s): ", n.name, javaClasses[v.Kind()])
+		return dst, false, connect.DataErrorf("Failed to serialize to %s (was class %s): ", n.name, javatext.ClassName(v.Kind()))
 	}
 	var bits uint64
 	switch n.kind {

@@ -2,10 +2,13 @@
 
 package format
 
-import "github.com/connectd/connectd/connect"
+import (
+	"github.com/connectd/connectd/connect"
+	connectjson "github.com/connectd/connectd/internal/format/json"
+)
 
 var (
-	_ connect.Converter       = (*JSON)(nil)
+	_ connect.Converter       = (*connectjson.Converter)(nil)
 	_ connect.Converter       = (*String)(nil)
 	_ connect.Converter       = ByteArray{}
 	_ connect.Converter       = Binary{}
@@ -22,8 +25,8 @@ const version = "4.3.1"
 func Plugins(more ...connect.ConverterPlugin) []connect.ConverterPlugin {
 	all := append([]connect.ConverterPlugin{
 		plugin("org.apache.kafka.connect.json.JsonConverter", "json",
-			"JSON text, with the schema in an envelope around it or without.", jsonKeys,
-			func(c connect.ConverterContext) (connect.Converter, error) { return NewJSON(c.Config) }),
+			"JSON text, with the schema in an envelope around it or without.", connectjson.Keys,
+			func(c connect.ConverterContext) (connect.Converter, error) { return connectjson.NewConverter(c.Config) }),
 		plugin("org.apache.kafka.connect.storage.StringConverter", "string",
 			"The text of a value, as Java's toString writes it.", textKeys,
 			func(c connect.ConverterContext) (connect.Converter, error) { return NewString(c.Config), nil }),

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -57,13 +58,13 @@ func settings(text string) map[string]string {
 	return props
 }
 
-func newJSON(t testing.TB, props map[string]string) *JSON {
+func newJSON(t testing.TB, props map[string]string) *connectjson.Converter {
 	t.Helper()
-	c, errs := jsonKeys.Parse(props)
+	c, errs := connectjson.Keys.Parse(props)
 	if errs != nil {
 		t.Fatal(errs)
 	}
-	j, err := NewJSON(c)
+	j, err := connectjson.NewConverter(c)
 	if err != nil {
 		t.Fatal(err)
 	}

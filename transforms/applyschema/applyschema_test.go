@@ -12,8 +12,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
-	"github.com/connectd/connectd/internal/format"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 const salesSchema = `{"type":"record","name":"Sale","namespace":"shop","fields":[
@@ -204,7 +204,7 @@ func TestLosslessConversions(t *testing.T) {
 }
 
 // plain formats a value like JsonConverter without schemas.
-func plain(v connect.Value) string { return string(format.AppendJSON(nil, v)) }
+func plain(v connect.Value) string { return string(connectjson.Append(nil, v)) }
 
 func TestDropUnknownFields(t *testing.T) {
 	step := build(t, map[string]string{"schema": `{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}`, "unknown.fields": "drop"})

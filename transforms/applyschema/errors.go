@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // Headers of a record in the dead letter queue that does not match the schema.
@@ -44,7 +44,7 @@ func (c *converter) mismatch(n *node, v connect.Value, rule string) error {
 		what = "field " + at
 	}
 	if rule == "" {
-		rule = fmt.Sprintf("is %s %s", v.Kind(), shorten(string(format.AppendJSON(nil, v))))
+		rule = fmt.Sprintf("is %s %s", v.Kind(), shorten(string(connectjson.Append(nil, v))))
 		if v.IsNull() {
 			rule = "is null"
 		}
@@ -67,7 +67,7 @@ func (c *converter) unknown(n *node, in *fieldSource) error {
 		}
 		c.path = append(c.path, segment{name: name})
 		at := c.where()
-		text := fmt.Sprintf("apply schema: schema %[3]s has no field %[1]s (value %[2]s)", at, shorten(string(format.AppendJSON(nil, in.value(i)))), n.avro.FullName())
+		text := fmt.Sprintf("apply schema: schema %[3]s has no field %[1]s (value %[2]s)", at, shorten(string(connectjson.Append(nil, in.value(i)))), n.avro.FullName())
 		if near := connect.Nearest(name, names); near != "" {
 			text += ": did you mean " + near + "?"
 		}

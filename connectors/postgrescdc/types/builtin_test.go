@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // OIDs of types that tests make up, as extensions and users do.
@@ -110,7 +110,7 @@ func shown(v connect.Value, err error) string {
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	return string(format.AppendJSON(nil, v))
+	return string(connectjson.Append(nil, v))
 }
 
 // schemaText abbreviates a schema: type, name, parameters, optional.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // maxText limits each key, value and header in an answer.
@@ -132,7 +132,7 @@ func (d *decoder) text(topic string, isKey bool, header func(string) []byte, dat
 		d.arena.Reset()
 		schema, v, err := decode(c, &d.arena, topic, header, data)
 		if err == nil {
-			out = Text{Format: registered[i], Text: string(format.AppendJSON(nil, v)), Size: len(data), SchemaID: int(binary.BigEndian.Uint32(data[1:]))}
+			out = Text{Format: registered[i], Text: string(connectjson.Append(nil, v)), Size: len(data), SchemaID: int(binary.BigEndian.Uint32(data[1:]))}
 			if schema != nil {
 				out.Schema = schema.Name()
 				out.SchemaVersion, _ = schema.Version()
@@ -177,7 +177,7 @@ func (d *decoder) envelope(topic string, data []byte) Text {
 	}
 	d.arena.Reset()
 	if _, v, err := decode(d.json, &d.arena, topic, func(string) []byte { return nil }, data); err == nil {
-		out.Text = string(format.AppendJSON(nil, v))
+		out.Text = string(connectjson.Append(nil, v))
 	}
 	return out
 }

@@ -4,7 +4,7 @@ package browse
 
 import (
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // Value is a key, value or header of a record inside a pipeline, as text.
@@ -27,7 +27,7 @@ func ValueOf(v connect.Value, buf []byte) (Value, []byte) {
 		b := v.Bytes()
 		out.Text = Text{Format: formatText, Text: string(b[:min(len(b), maxText+1)]), Size: len(b)}
 	default:
-		buf = format.AppendJSON(buf[:0], v)
+		buf = connectjson.Append(buf[:0], v)
 		out.Text = Text{Format: formatJSON, Text: string(buf[:min(len(buf), maxText+1)]), Size: len(buf)}
 	}
 	out.shorten()

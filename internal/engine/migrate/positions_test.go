@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/connectors/file"
 	source "github.com/connectd/connectd/connectors/kafka"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -24,7 +24,7 @@ import (
 func object(t *testing.T, text string) connect.Value {
 	t.Helper()
 	var a connect.Arena
-	v, err := format.ParseJSON(&a, []byte(text))
+	v, err := connectjson.Parse(&a, []byte(text))
 	testkit.Must(t, err)
 	return v
 }

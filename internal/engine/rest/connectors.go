@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 func createConnector(ctx context.Context, h Herder, r *http.Request) (any, error) {
@@ -163,7 +163,7 @@ func getOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	return map[string]any{"offsets": entries}, nil
 }
 
-func asJSON(v connect.Value) json.RawMessage { return format.AppendJSON(nil, v) }
+func asJSON(v connect.Value) json.RawMessage { return connectjson.Append(nil, v) }
 
 func alterOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	ps, err := decodePositions(r)

@@ -17,7 +17,7 @@ import (
 	"github.com/connectd/connectd/internal/connectorjson"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/textfile"
 )
 
@@ -236,7 +236,7 @@ func decodePositions(r *http.Request) ([]connect.Position, error) {
 		return nil, err
 	}
 	var a connect.Arena
-	v, err := format.ParseJSON(&a, body)
+	v, err := connectjson.Parse(&a, body)
 	if err != nil {
 		return nil, fmt.Errorf("parse request: %w", err)
 	}
@@ -256,7 +256,7 @@ func parsePositions(text json.RawMessage) ([]connect.Position, error) {
 		return nil, nil
 	}
 	var a connect.Arena
-	list, err := format.ParseJSON(&a, text)
+	list, err := connectjson.Parse(&a, text)
 	if err != nil {
 		return nil, fmt.Errorf("parse request: %w", err)
 	}

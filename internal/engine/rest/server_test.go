@@ -17,7 +17,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -122,7 +122,7 @@ func (h *herder) RestartTask(_ context.Context, name string, task int) error {
 
 func (h *herder) AlterPositions(_ context.Context, name string, ps []connect.Position, state string) (string, error) {
 	for _, p := range ps {
-		h.ask("alter %s %s %s%s", name, format.AppendJSON(nil, p.Partition), format.AppendJSON(nil, p.Offset), state)
+		h.ask("alter %s %s %s%s", name, connectjson.Append(nil, p.Partition), connectjson.Append(nil, p.Offset), state)
 	}
 	return "done", h.err
 }

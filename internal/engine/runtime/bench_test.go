@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/transforms/cartjoin"
 )
 
@@ -20,7 +20,7 @@ type firehose struct {
 	json  bool
 	next  int
 	done  chan struct{}
-	dec   format.Decoder
+	dec   connectjson.Decoder
 }
 
 func (f *firehose) Start(context.Context, connect.SourceTaskContext) error { return nil }

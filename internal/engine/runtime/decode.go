@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -123,7 +123,7 @@ func (in *input) origin(b *connect.Batch, i int) origin {
 		return o
 	}
 	p := in.source.Position(b, i)
-	o.sourcePartition, o.sourceOffset = format.AppendJSON(nil, p.Partition), format.AppendJSON(nil, p.Offset)
+	o.sourcePartition, o.sourceOffset = connectjson.Append(nil, p.Partition), connectjson.Append(nil, p.Offset)
 	return o
 }
 

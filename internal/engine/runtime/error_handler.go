@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -171,7 +171,7 @@ func beginning(r *connect.Record, o *origin) string {
 	if o.rawValue != nil {
 		return shorten(string(o.rawValue[:min(len(o.rawValue), maxErrorText+1)]))
 	}
-	return shorten(string(format.AppendJSON(nil, r.Value)))
+	return shorten(string(connectjson.Append(nil, r.Value)))
 }
 
 func shorten(s string) string {
@@ -214,7 +214,7 @@ func (e *errorHandler) encoded(tx *transaction, c *codec, topic string, schema *
 	out, null, err := c.FromConnect(tx.buffer.tail(), topic, schema, v)
 	switch {
 	case err != nil:
-		return tx.buffer.keep(format.AppendJSON(tx.buffer.tail(), v))
+		return tx.buffer.keep(connectjson.Append(tx.buffer.tail(), v))
 	case null:
 		return nil
 	default:
@@ -307,6 +307,6 @@ func plainText(v connect.Value) []byte {
 	case connect.KindString, connect.KindBytes:
 		return append([]byte{}, v.Bytes()...)
 	default:
-		return format.AppendJSON(nil, v)
+		return connectjson.Append(nil, v)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -266,11 +266,11 @@ func (s *store) Load(ctx context.Context, _ string) ([]connect.Position, error) 
 	}
 	var ps []connect.Position
 	for key, value := range last {
-		k, err := format.ParseJSON(&connect.Arena{}, []byte(key))
+		k, err := connectjson.Parse(&connect.Arena{}, []byte(key))
 		if err != nil {
 			return nil, err
 		}
-		v, err := format.ParseJSON(&connect.Arena{}, value)
+		v, err := connectjson.Parse(&connect.Arena{}, value)
 		if err != nil {
 			return nil, err
 		}
@@ -282,8 +282,8 @@ func (s *store) Load(ctx context.Context, _ string) ([]connect.Position, error) 
 func (s *store) Records(connector string, ps []connect.Position) ([]OffsetRecord, error) {
 	var out []OffsetRecord
 	for _, p := range ps {
-		key := format.AppendJSON(nil, connect.Array([]connect.Value{connect.String(connector), p.Partition}))
-		out = append(out, OffsetRecord{Key: key, Value: format.AppendJSON(nil, p.Offset)})
+		key := connectjson.Append(nil, connect.Array([]connect.Value{connect.String(connector), p.Partition}))
+		out = append(out, OffsetRecord{Key: key, Value: connectjson.Append(nil, p.Offset)})
 	}
 	return out, nil
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // minContent is the length in bytes from which on a value of a record is hidden anywhere in an error. Shorter
@@ -201,7 +201,7 @@ func appendContent(all [][]byte, v connect.Value) [][]byte {
 			all = appendContent(all, e)
 		}
 	default:
-		all = append(all, format.AppendJSON(nil, v))
+		all = append(all, connectjson.Append(nil, v))
 	}
 	return all
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // canonical returns a text that is equal for equivalent source partitions: the order of members, the
@@ -50,7 +50,7 @@ func appendCanonical(b []byte, v connect.Value) []byte {
 	case v.IsInt():
 		return strconv.AppendInt(b, v.Int(), 10)
 	default:
-		return format.AppendJSON(b, v)
+		return connectjson.Append(b, v)
 	}
 }
 

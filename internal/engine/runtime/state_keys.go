@@ -4,14 +4,14 @@ package runtime
 
 import (
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // keysOf returns the keys that a text can stand for, most likely first: JSON, with integers in each width that a
 // schema can have, and the text itself.
 func keysOf(text string) []connect.Value {
 	var keys []connect.Value
-	v, err := format.ParseJSON(&connect.Arena{}, []byte(text))
+	v, err := connectjson.Parse(&connect.Arena{}, []byte(text))
 	if err == nil && !v.IsNull() {
 		keys = append(keys, v)
 		for _, width := range []func(int64) (connect.Value, bool){

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // readable is sum with a state that can describe itself. The time of an entry is its sum.
@@ -51,7 +51,7 @@ func stateEntries(r *running, q StateQuery, most int) ([]string, []byte, error) 
 		}
 		q.Partition = table.Partition
 		err := r.ReadState(r.t.Context(), q, func(e StateEntry) bool {
-			out = append(out, string(format.AppendJSON(nil, e.Key))+"="+string(format.AppendJSON(nil, e.Members[len(e.Members)-1].Value)))
+			out = append(out, string(connectjson.Append(nil, e.Key))+"="+string(connectjson.Append(nil, e.Members[len(e.Members)-1].Value)))
 			cursor = e.Cursor
 			return len(out) != most
 		})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // beginTrace records the current record, if one of the taps gets it.
@@ -55,7 +55,7 @@ func (in *input) traceOrigin(b *connect.Batch, i int) trace.Origin {
 	var parts []string
 	for _, m := range append(slices.Clone(p.Partition.Map()), p.Offset.Map()...) {
 		if name := m.Key.Str(); !strings.HasPrefix(name, "connectd_") && !m.Value.IsNull() { // those are for connectd alone
-			parts = append(parts, name+"="+strings.Trim(string(format.AppendJSON(nil, m.Value)), `"`))
+			parts = append(parts, name+"="+strings.Trim(string(connectjson.Append(nil, m.Value)), `"`))
 		}
 	}
 	return trace.Origin{Position: strings.Join(parts, " ")}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -183,7 +183,7 @@ func loaded(t testing.TB, s *Offsets, connector string) []string {
 	testkit.Must(t, err)
 	var out []string
 	for _, p := range ps {
-		out = append(out, string(format.AppendJSON(nil, p.Partition))+" "+string(format.AppendJSON(nil, p.Offset)))
+		out = append(out, string(connectjson.Append(nil, p.Partition))+" "+string(connectjson.Append(nil, p.Offset)))
 	}
 	slices.Sort(out)
 	return out

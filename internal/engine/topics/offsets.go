@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -117,7 +117,7 @@ func (s *Offsets) Records(connector string, ps []connect.Position) ([]OffsetReco
 		if err := checkPlain("the source offset", p.Offset); err != nil {
 			return nil, fmt.Errorf("store the offset of %s: %w", connector, err)
 		}
-		out[i].Value = format.AppendJSON(nil, p.Offset)
+		out[i].Value = connectjson.Append(nil, p.Offset)
 	}
 	return out, nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/java/javamap"
 )
 
@@ -37,7 +37,7 @@ func parseOffsetKey(key []byte) (offsetKey, error) {
 // parseOwn parses JSON into a value that owns its memory.
 func parseOwn(data []byte) (connect.Value, error) {
 	var a connect.Arena
-	v, err := format.ParseJSON(&a, data)
+	v, err := connectjson.Parse(&a, data)
 	if err != nil {
 		return connect.Value{}, err
 	}
@@ -54,7 +54,7 @@ func canonical(partition connect.Value) string {
 			entries[i].Value = connect.Int64(entries[i].Value.Int())
 		}
 	}
-	return string(format.AppendJSON(nil, connect.Map(entries)))
+	return string(connectjson.Append(nil, connect.Map(entries)))
 }
 
 // newOffsetKey returns the key for a source partition that has not been stored yet.
@@ -63,7 +63,7 @@ func newOffsetKey(connector string, partition connect.Value) []byte {
 	members := slices.Clone(partition.Map())
 	javamap.Sort(members, javamap.DefaultBuckets, func(e connect.MapEntry) string { return e.Key.Str() })
 	ordered := connect.Map(members)
-	return format.AppendJSON(nil, connect.Array([]connect.Value{connect.String(connector), ordered}))
+	return connectjson.Append(nil, connect.Array([]connect.Value{connect.String(connector), ordered}))
 }
 
 // checkPlain returns an error unless all members are strings, numbers, booleans or null, as Kafka Connect

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -144,7 +144,7 @@ func FuzzOffsetKey(f *testing.F) {
 		if err != nil {
 			return
 		}
-		written := format.AppendJSON(nil, connect.Array([]connect.Value{connect.String(k.connector), k.partition}))
+		written := connectjson.Append(nil, connect.Array([]connect.Value{connect.String(k.connector), k.partition}))
 		again, err := parseOffsetKey(written)
 		if err != nil {
 			t.Fatalf("%q was written as %q, which is invalid: %v", key, written, err)

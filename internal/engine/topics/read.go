@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -26,7 +26,7 @@ func (o *StoredOffset) Encode(partitionChanged bool) {
 	if partitionChanged {
 		o.Key = newOffsetKey(o.Connector, o.Position.Partition)
 	}
-	o.Value = format.AppendJSON(nil, o.Offset)
+	o.Value = connectjson.Append(nil, o.Offset)
 }
 
 // ReadOffsets returns everything that an offsets topic stores, without consuming it any further. The topic need not exist.

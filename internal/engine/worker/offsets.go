@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -267,5 +267,5 @@ func shown(v connect.Value) string {
 	if v.Kind() == connect.KindString {
 		return v.Str()
 	}
-	return string(format.AppendJSON(nil, v))
+	return string(connectjson.Append(nil, v))
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -24,7 +24,7 @@ func TestOffsetsOfStandaloneWorkers(t *testing.T) {
 		testkit.Must(t, err)
 		var out []string
 		for _, p := range ps {
-			out = append(out, string(format.AppendJSON(format.AppendJSON(nil, p.Partition), p.Offset)))
+			out = append(out, string(connectjson.Append(connectjson.Append(nil, p.Partition), p.Offset)))
 		}
 		return strings.Join(out, " ")
 	}

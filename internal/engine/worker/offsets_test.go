@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -19,7 +19,7 @@ import (
 func parsed(t testing.TB, text string) connect.Value {
 	t.Helper()
 	var a connect.Arena
-	v, err := format.ParseJSON(&a, []byte(text))
+	v, err := connectjson.Parse(&a, []byte(text))
 	testkit.Must(t, err)
 	return connect.Clone(v)
 }
@@ -35,7 +35,7 @@ func positions(t testing.TB, w *Worker, name string) []string {
 	testkit.Must(t, err)
 	out := []string{}
 	for _, p := range ps {
-		out = append(out, fmt.Sprintf("%s %s", format.AppendJSON(nil, p.Partition), format.AppendJSON(nil, p.Offset)))
+		out = append(out, fmt.Sprintf("%s %s", connectjson.Append(nil, p.Partition), connectjson.Append(nil, p.Offset)))
 	}
 	slices.Sort(out)
 	return out

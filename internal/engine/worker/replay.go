@@ -15,7 +15,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -302,7 +302,7 @@ func (r *replayer) topic(ctx context.Context, name string) (kafka.Topic, error) 
 func (r *replayer) origin(header map[string]string) (topic string, partition int32, err error) {
 	topic, number := header["__connect.errors.topic"], header["__connect.errors.partition"]
 	if source := header["__connectd.source.partition"]; source != "" { // topic is then the one that it was going to
-		v, err := format.ParseJSON(new(connect.Arena), []byte(source))
+		v, err := connectjson.Parse(new(connect.Arena), []byte(source))
 		name, _ := v.Get("topic")
 		p, _ := v.Get("partition")
 		if err != nil || name.Kind() != connect.KindString || !p.IsInt() {

@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // StateReader is a task whose state can be queried; *runtime.Task is one.
@@ -244,7 +244,7 @@ func entryJSON(p statePart, e *runtime.StateEntry) []byte {
 		members = append(members, connect.Member("task", connect.Int64(int64(p.task))))
 	}
 	members = append(members, connect.Member("partition", connect.Int64(int64(p.Partition))), connect.Member("key", e.Key))
-	return format.AppendJSON(nil, connect.Map(append(members, e.Members...)))
+	return connectjson.Append(nil, connect.Map(append(members, e.Members...)))
 }
 
 // checkStep returns an error with status 404 if the connector has no such stateful transform.

@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -212,7 +212,7 @@ func (w *Worker) resetWith(ctx context.Context, s topics.ConnectorState, ps []co
 	for _, o := range stored {
 		moved := slices.ContainsFunc(ps, func(p connect.Position) bool { return runtime.SamePartition(p.Partition, o.Partition) })
 		if !moved && !runtime.IsTopicInput(o.Partition) && (whole || numbers[runtime.TaskPartition(o.Partition)]) {
-			return nil, nil, sharedState(string(format.AppendJSON(nil, o.Partition)))
+			return nil, nil, sharedState(string(connectjson.Append(nil, o.Partition)))
 		}
 	}
 	logs, err := w.changelogs(ctx, s)

@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/java/javanum"
 )
 
@@ -122,7 +122,7 @@ func (o DataOptions) defaultValue(a *schema.Schema, s *connect.Schema, d *schema
 		if !ok {
 			return connect.Null(), wrong
 		}
-		return format.Integer(connect.KindOf(s), n), nil
+		return payload.Integer(connect.KindOf(s), n), nil
 	case schema.Float, schema.Double:
 		f, err := strconv.ParseFloat(d.Text, 64)
 		if err != nil {

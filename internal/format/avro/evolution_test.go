@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -109,7 +109,7 @@ func TestResolution(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := string(format.AppendJSON(nil, v)); got != c.want {
+			if got := string(connectjson.Append(nil, v)); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})

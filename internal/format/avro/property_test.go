@@ -10,11 +10,12 @@ import (
 	"math/bits"
 	"testing"
 
-	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
-	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/hamba/avro/v2"
 	"pgregory.net/rapid"
+
+	"github.com/connectd/connectd/connect"
+	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/payload"
 )
 
 // drawer draws Avro schemas and values of what they are in Connect.
@@ -164,7 +165,7 @@ func (d *drawer) scalar(s *connect.Schema) connect.Value {
 	if logical, _ := s.Param(logicalParam); connect.KindOf(s) == connect.KindTime || logical == "time-micros" {
 		least = 0
 	}
-	return format.Integer(connect.KindOf(s), rapid.Int64Range(least, most).Draw(d.t, "number"))
+	return payload.Integer(connect.KindOf(s), rapid.Int64Range(least, most).Draw(d.t, "number"))
 }
 
 func (d *drawer) bytes(s *connect.Schema) []byte {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // registeredJSON has the role of the Avro converter in the recordings: schema id 7, the topic, and
@@ -126,7 +127,7 @@ func TestWritesWhatDebeziumWrites(t *testing.T) {
 			t.Fatalf("%s: read %s: %v", r.Settings, out, err)
 		}
 		if data, ok := v.Get(dataAttribute); !ok || data.IsNull() {
-			t.Fatalf("%s: no data in %s", r.Settings, format.AppendJSON(nil, v))
+			t.Fatalf("%s: no data in %s", r.Settings, connectjson.Append(nil, v))
 		}
 		if s == nil {
 			continue

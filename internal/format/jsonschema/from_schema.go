@@ -7,7 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
-	schema "github.com/connectd/connectd/internal/format/jsonschema/jsonschema"
+	"github.com/connectd/connectd/internal/format/jsonschema/jschema"
 	"github.com/connectd/connectd/internal/java/javamap"
 )
 
@@ -95,7 +95,7 @@ func oneOf(index int, parts ...node) node {
 	if index >= 0 {
 		members = append(members, member{Name: indexKeyword, Value: avroschema.IntJSON(int64(index))})
 	}
-	return object(append(members, member{Name: schema.OneOf, Value: array(parts...)})...)
+	return object(append(members, member{Name: jschema.OneOf, Value: array(parts...)})...)
 }
 
 func (f *fromConnect) union(s *connect.Schema, index int) (node, error) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
-	schema "github.com/connectd/connectd/internal/format/jsonschema/jsonschema"
+	"github.com/connectd/connectd/internal/format/jsonschema/jschema"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
@@ -66,7 +66,7 @@ func (o Options) Describe(s *connect.Schema) (text, name string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	return schema.Canonical(v), s.Name(), nil
+	return jschema.Canonical(v), s.Name(), nil
 }
 
 // RecordName returns the title of a schema.
@@ -78,12 +78,12 @@ func (Options) RecordName(s registered.Schema) (string, error) {
 	return "", err
 }
 
-func parse(s registered.Schema) (*schema.Schema, error) {
+func parse(s registered.Schema) (*jschema.Schema, error) {
 	v, err := avroschema.ParseJSON([]byte(s.Text))
 	if err != nil {
 		return nil, err
 	}
-	return schema.Parse(v, s.Resolved)
+	return jschema.Parse(v, s.Resolved)
 }
 
 // CanRead returns why a schema does not accept all values of another one.
@@ -96,7 +96,7 @@ func (Options) CanRead(reader, writer registered.Schema) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	differences, err := schema.Check(w, r)
+	differences, err := jschema.Check(w, r)
 	var found []string
 	for _, d := range differences {
 		found = append(found, d.Describe("registered", "value's"))

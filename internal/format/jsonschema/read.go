@@ -4,7 +4,8 @@ package jsonschema
 
 import (
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
+	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
@@ -23,13 +24,13 @@ type readPlan struct {
 // decoder compiles how messages with a schema are read. Without a schema, objects become maps.
 func (o Options) decoder(s *connect.Schema) registered.Decoder {
 	if s == nil {
-		d := new(format.Decoder)
+		d := new(connectjson.Decoder)
 		return func(a *connect.Arena, data []byte) (*connect.Schema, connect.Value, error) {
 			v, err := d.Decode(a, data)
 			return nil, v, err
 		}
 	}
-	p, d := o.readPlan(s), format.NewScalarDecoder()
+	p, d := o.readPlan(s), connectjson.NewScalarDecoder()
 	return func(a *connect.Arena, data []byte) (*connect.Schema, connect.Value, error) {
 		v, err := d.Decode(a, data)
 		if err == nil {
@@ -59,7 +60,7 @@ func (o Options) readPlan(s *connect.Schema) *readPlan {
 func (p *readPlan) value(a *connect.Arena, v connect.Value) (connect.Value, error) {
 	if v.IsNull() {
 		if p.def.IsNull() && !p.schema.Optional() {
-			return v, format.ValueErrorf("Invalid null value for required %s field", p.schema.Type())
+			return v, payload.Errorf("Invalid null value for required %s field", p.schema.Type())
 		}
 		return p.def, nil
 	}
@@ -74,14 +75,14 @@ func (p *readPlan) value(a *connect.Arena, v connect.Value) (connect.Value, erro
 	case connect.TypeMap:
 		return p.mapping(a, v)
 	}
-	return format.ReadScalar(a, p.schema, v)
+	return connectjson.ReadScalar(a, p.schema, v)
 }
 
 // structure first looks for each field at its own index, since members usually have the order of
 // the schema. Fields that are missing get the default or null. Members without a field are ignored.
 func (p *readPlan) structure(a *connect.Arena, v connect.Value) (connect.Value, error) {
 	if v.Kind() != connect.KindMap {
-		return v, format.ValueErrorf("Structs should be encoded as JSON objects, but found %s", format.NodeType(v))
+		return v, payload.Errorf("Structs should be encoded as JSON objects, but found %s", connectjson.NodeType(v))
 	}
 	members := v.Map()
 	st := a.Struct(p.schema)
@@ -96,7 +97,7 @@ func (p *readPlan) structure(a *connect.Arena, v connect.Value) (connect.Value, 
 		}
 		var err error
 		if st.Values[i], err = f.value(a, members[at].Value); err != nil {
-			return v, format.InField(err, f.name)
+			return v, payload.InField(err, f.name)
 		}
 	}
 	return connect.StructValue(st), nil
@@ -113,7 +114,7 @@ func find(members []connect.MapEntry, name string) int {
 
 func (p *readPlan) array(a *connect.Arena, v connect.Value) (connect.Value, error) {
 	if v.Kind() != connect.KindArray {
-		return v, format.ValueErrorf("Invalid type for %s, found %s", p.schema, format.NodeType(v))
+		return v, payload.Errorf("Invalid type for %s, found %s", p.schema, connectjson.NodeType(v))
 	}
 	in := v.Array()
 	out := a.Values(len(in))
@@ -129,21 +130,21 @@ func (p *readPlan) array(a *connect.Arena, v connect.Value) (connect.Value, erro
 func (p *readPlan) mapping(a *connect.Arena, v connect.Value) (connect.Value, error) {
 	if p.object {
 		if v.Kind() != connect.KindMap {
-			return v, format.ValueErrorf("Maps with string fields should be encoded as JSON objects, but found %s", format.NodeType(v))
+			return v, payload.Errorf("Maps with string fields should be encoded as JSON objects, but found %s", connectjson.NodeType(v))
 		}
 		in := v.Map()
 		out := a.Entries(len(in))
 		for i := range in {
 			elem, err := p.elem.value(a, in[i].Value)
 			if err != nil {
-				return v, format.InField(err, in[i].Key.Str())
+				return v, payload.InField(err, in[i].Key.Str())
 			}
 			out[i] = connect.MapEntry{Key: in[i].Key, Value: elem}
 		}
 		return connect.Map(out), nil
 	}
 	if v.Kind() != connect.KindArray {
-		return v, format.ValueErrorf("Maps with non-string fields should be encoded as JSON array of objects, but found %s", format.NodeType(v))
+		return v, payload.Errorf("Maps with non-string fields should be encoded as JSON array of objects, but found %s", connectjson.NodeType(v))
 	}
 	in := v.Array()
 	out := a.Entries(len(in))
@@ -151,7 +152,7 @@ func (p *readPlan) mapping(a *connect.Arena, v connect.Value) (connect.Value, er
 		entry := in[i].Map()
 		key, value := find(entry, keyField), find(entry, valueField)
 		if len(entry) != 2 || key < 0 || value < 0 {
-			return v, format.ValueErrorf("Found invalid map entry: it must be an object with %s and %s", keyField, valueField)
+			return v, payload.Errorf("Found invalid map entry: it must be an object with %s and %s", keyField, valueField)
 		}
 		var err error
 		if out[i].Key, err = p.key.value(a, entry[key].Value); err != nil {
@@ -178,7 +179,7 @@ func (p *readPlan) branch(a *connect.Arena, v connect.Value) (connect.Value, err
 		}
 	}
 	if best < 0 {
-		return v, format.ValueErrorf("Did not find matching oneof field for data")
+		return v, payload.Errorf("Did not find matching oneof field for data")
 	}
 	st := a.Struct(p.schema)
 	var err error

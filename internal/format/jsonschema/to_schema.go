@@ -10,9 +10,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
-	schema "github.com/connectd/connectd/internal/format/jsonschema/jsonschema"
+	connectjson "github.com/connectd/connectd/internal/format/json"
+	"github.com/connectd/connectd/internal/format/jsonschema/jschema"
 )
 
 // errRecursive means that a schema contains itself, which Connect schemas cannot.
@@ -20,8 +20,8 @@ var errRecursive = errors.New("the schema contains itself")
 
 type toConnect struct {
 	Options
-	open        map[*schema.Schema]bool
-	referred    map[*schema.Schema]*connect.Schema // objects that a reference has led to
+	open        map[*jschema.Schema]bool
+	referred    map[*jschema.Schema]*connect.Schema // objects that a reference has led to
 	unions, ids int
 	budget      budget.Budget
 }
@@ -34,8 +34,8 @@ type usage struct {
 
 // ToConnect returns the Connect schema of a JSON Schema, or nil for values without one: those of a
 // schema that contains itself.
-func (o Options) ToConnect(s *schema.Schema, version int) (*connect.Schema, error) {
-	t := toConnect{Options: o, open: map[*schema.Schema]bool{}, referred: map[*schema.Schema]*connect.Schema{}}
+func (o Options) ToConnect(s *jschema.Schema, version int) (*connect.Schema, error) {
+	t := toConnect{Options: o, open: map[*jschema.Schema]bool{}, referred: map[*jschema.Schema]*connect.Schema{}}
 	to, err := t.schema(s, usage{version: version})
 	if errors.Is(err, errRecursive) {
 		return nil, nil
@@ -43,7 +43,7 @@ func (o Options) ToConnect(s *schema.Schema, version int) (*connect.Schema, erro
 	return to, err
 }
 
-func (t *toConnect) schema(s *schema.Schema, at usage) (*connect.Schema, error) {
+func (t *toConnect) schema(s *jschema.Schema, at usage) (*connect.Schema, error) {
 	if t.open[s] {
 		return nil, errRecursive
 	}
@@ -56,30 +56,30 @@ func (t *toConnect) schema(s *schema.Schema, at usage) (*connect.Schema, error) 
 	var b *connect.Builder
 	var err error
 	switch s.Kind {
-	case schema.Boolean:
+	case jschema.Boolean:
 		b = connect.NewSchema(connect.TypeBoolean)
-	case schema.Number:
+	case jschema.Number:
 		b, err = number(s)
-	case schema.String:
+	case jschema.String:
 		b = connect.NewSchema(connect.TypeString)
 		if special, _ := s.Text(typeKeyword); special == "bytes" {
 			b = connect.NewSchema(connect.TypeBytes)
 		}
-	case schema.Const, schema.Enum:
+	case jschema.Const, jschema.Enum:
 		b = t.enum(s.Values)
-	case schema.Combined:
+	case jschema.Combined:
 		if only, at := t.only(s, at); only != nil {
 			return t.schema(only, at)
 		}
-		if s.Criterion == schema.AllOf {
+		if s.Criterion == jschema.AllOf {
 			return t.all(s, at)
 		}
 		b, err = t.union(s)
-	case schema.Array:
+	case jschema.Array:
 		b, err = t.array(s)
-	case schema.Object:
+	case jschema.Object:
 		b, err = t.object(s)
-	case schema.Ref:
+	case jschema.Ref:
 		return t.reference(s.Target, at)
 	default:
 		err = connect.DataErrorf("a JSON Schema without a type has no Connect form: %s", s)
@@ -92,15 +92,15 @@ func (t *toConnect) schema(s *schema.Schema, at usage) (*connect.Schema, error) 
 
 // only returns the schema that a combination stands for, if it has only one besides null. Like
 // Confluent's converter, it drops the usage of a combination with one schema.
-func (t *toConnect) only(s *schema.Schema, at usage) (*schema.Schema, usage) {
+func (t *toConnect) only(s *jschema.Schema, at usage) (*jschema.Schema, usage) {
 	if len(s.Parts) == 1 && t.FlattenSingletonUnions {
 		return s.Parts[0], usage{}
 	}
-	if len(s.Parts) != 2 || s.Criterion == schema.AllOf {
+	if len(s.Parts) != 2 || s.Criterion == jschema.AllOf {
 		return nil, at
 	}
 	for i, part := range s.Parts {
-		if part.Kind == schema.Null {
+		if part.Kind == jschema.Null {
 			return s.Parts[1-i], usage{at.version, true}
 		}
 	}
@@ -112,7 +112,7 @@ var numberTypes = map[string]connect.Type{
 	"float32": connect.TypeFloat32, "float64": connect.TypeFloat64, "bytes": connect.TypeBytes,
 }
 
-func number(s *schema.Schema) (*connect.Builder, error) {
+func number(s *jschema.Schema) (*connect.Builder, error) {
 	special, ok := s.Text(typeKeyword)
 	switch {
 	case ok && numberTypes[special] == 0:
@@ -148,7 +148,7 @@ func (t *toConnect) enum(values []node) *connect.Builder {
 	return b
 }
 
-func (t *toConnect) union(s *schema.Schema) (*connect.Builder, error) {
+func (t *toConnect) union(s *jschema.Schema) (*connect.Builder, error) {
 	name, prefix := oneOfName, oneOfName+".field."
 	b := connect.NewStruct(name)
 	if t.GeneralizedSumType {
@@ -158,7 +158,7 @@ func (t *toConnect) union(s *schema.Schema) (*connect.Builder, error) {
 	}
 	index := 0
 	for _, part := range s.Parts {
-		if part.Kind == schema.Null {
+		if part.Kind == jschema.Null {
 			b.Optional()
 			continue
 		}
@@ -172,11 +172,11 @@ func (t *toConnect) union(s *schema.Schema) (*connect.Builder, error) {
 	return b, nil
 }
 
-func (t *toConnect) array(s *schema.Schema) (*connect.Builder, error) {
+func (t *toConnect) array(s *jschema.Schema) (*connect.Builder, error) {
 	if s.Inner == nil {
 		return nil, connect.DataErrorf("Array schema did not specify the items type")
 	}
-	if special, _ := s.Text(typeKeyword); special != "map" || s.Inner.Kind != schema.Object {
+	if special, _ := s.Text(typeKeyword); special != "map" || s.Inner.Kind != jschema.Object {
 		elem, err := t.schema(s.Inner, usage{})
 		if err != nil {
 			return nil, err
@@ -198,7 +198,7 @@ func (t *toConnect) array(s *schema.Schema) (*connect.Builder, error) {
 	return connect.NewMap(k, v), nil
 }
 
-func (t *toConnect) object(s *schema.Schema) (*connect.Builder, error) {
+func (t *toConnect) object(s *jschema.Schema) (*connect.Builder, error) {
 	if special, _ := s.Text(typeKeyword); special == "map" {
 		if s.Rest == nil {
 			return nil, connect.DataErrorf("a map needs a schema in additionalProperties")
@@ -212,7 +212,7 @@ func (t *toConnect) object(s *schema.Schema) (*connect.Builder, error) {
 	return t.structure(indexed(s.Properties), s.Required)
 }
 
-func (t *toConnect) structure(properties []schema.Property, required map[string]bool) (*connect.Builder, error) {
+func (t *toConnect) structure(properties []jschema.Property, required map[string]bool) (*connect.Builder, error) {
 	b := connect.NewStruct("")
 	for _, p := range properties {
 		field, err := t.schema(p.Schema, usage{optional: t.OptionalForNonRequired && !required[p.Name]})
@@ -225,9 +225,9 @@ func (t *toConnect) structure(properties []schema.Property, required map[string]
 }
 
 // indexed sorts properties by connect.index. Those without one keep their position.
-func indexed(properties []schema.Property) []schema.Property {
+func indexed(properties []jschema.Property) []jschema.Property {
 	type at struct {
-		schema.Property
+		jschema.Property
 		index int
 	}
 	all := make([]at, len(properties))
@@ -238,7 +238,7 @@ func indexed(properties []schema.Property) []schema.Property {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b at) int { return cmp.Compare(a.index, b.index) })
-	sorted := make([]schema.Property, len(all))
+	sorted := make([]jschema.Property, len(all))
 	for i := range all {
 		sorted[i] = all[i].Property
 	}
@@ -247,11 +247,11 @@ func indexed(properties []schema.Property) []schema.Property {
 
 // reference returns the schema that a reference leads to. From the second reference to an object on
 // it has an id, by which the object can be written as a reference again.
-func (t *toConnect) reference(target *schema.Schema, at usage) (*connect.Schema, error) {
+func (t *toConnect) reference(target *jschema.Schema, at usage) (*connect.Schema, error) {
 	known := t.referred[target]
 	if known == nil {
 		s, err := t.schema(target, at)
-		if err == nil && (target.Kind == schema.Object || target.Kind == schema.Combined) && s.Type() == connect.TypeStruct {
+		if err == nil && (target.Kind == jschema.Object || target.Kind == jschema.Combined) && s.Type() == connect.TypeStruct {
 			t.referred[target] = s
 		}
 		return s, err
@@ -265,8 +265,8 @@ func (t *toConnect) reference(target *schema.Schema, at usage) (*connect.Schema,
 }
 
 // finish adds what the keywords and the usage of a schema say.
-func (t *toConnect) finish(b *connect.Builder, s *schema.Schema, at usage) (*connect.Schema, error) {
-	if title, ok := s.Text("title"); ok && !(s.Kind == schema.Combined) {
+func (t *toConnect) finish(b *connect.Builder, s *jschema.Schema, at usage) (*connect.Schema, error) {
+	if title, ok := s.Text("title"); ok && !(s.Kind == jschema.Combined) {
 		b.Name(title)
 	}
 	if n, ok := s.Keyword(versionKeyword).Int(); ok {
@@ -297,7 +297,7 @@ func (t *toConnect) finish(b *connect.Builder, s *schema.Schema, at usage) (*con
 		return nil, connect.DataErrorf("JSON Schema: default: %w", t.budget.Err())
 	}
 	var arena connect.Arena
-	v, err := format.NewScalarDecoder().Decode(&arena, def.Append(nil))
+	v, err := connectjson.NewScalarDecoder().Decode(&arena, def.Append(nil))
 	if err == nil {
 		v, err = t.readPlan(built).value(&arena, v)
 	}

@@ -5,13 +5,13 @@ package jsonschema
 import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	schema "github.com/connectd/connectd/internal/format/jsonschema/jsonschema"
+	"github.com/connectd/connectd/internal/format/jsonschema/jschema"
 )
 
 // all returns the schema of an allOf: a struct with the properties of all its objects, or the part
 // that says most about the type.
-func (t *toConnect) all(s *schema.Schema, at usage) (*connect.Schema, error) {
-	c := collected{required: map[string]bool{}, visited: map[*schema.Schema]bool{}, at: map[string]int{}, budget: &t.budget}
+func (t *toConnect) all(s *jschema.Schema, at usage) (*connect.Schema, error) {
+	c := collected{required: map[string]bool{}, visited: map[*jschema.Schema]bool{}, at: map[string]int{}, budget: &t.budget}
 	if c.add(s); t.budget.Err() != nil {
 		return nil, connect.DataErrorf("JSON Schema: %w", t.budget.Err())
 	}
@@ -25,50 +25,50 @@ func (t *toConnect) all(s *schema.Schema, at usage) (*connect.Schema, error) {
 		}
 		return t.budget.Schema(b)
 	}
-	last := map[schema.Kind]*schema.Schema{}
+	last := map[jschema.Kind]*jschema.Schema{}
 	for _, part := range s.Parts {
 		last[part.Kind] = part
 	}
-	scalar := last[schema.String]
-	if scalar == nil || last[schema.Const] == nil && last[schema.Number] != nil {
-		scalar = last[schema.Number]
+	scalar := last[jschema.String]
+	if scalar == nil || last[jschema.Const] == nil && last[jschema.Number] != nil {
+		scalar = last[jschema.Number]
 	}
 	switch {
-	case last[schema.Combined] != nil:
-		return t.schema(last[schema.Combined], at)
-	case last[schema.Enum] != nil && last[schema.Const] == nil && last[schema.String] != nil:
-		return t.schema(last[schema.Enum], at)
+	case last[jschema.Combined] != nil:
+		return t.schema(last[jschema.Combined], at)
+	case last[jschema.Enum] != nil && last[jschema.Const] == nil && last[jschema.String] != nil:
+		return t.schema(last[jschema.Enum], at)
 	case scalar != nil:
 		return t.schema(scalar, at)
-	case last[schema.Ref] != nil:
-		return t.reference(last[schema.Ref].Target, at)
+	case last[jschema.Ref] != nil:
+		return t.reference(last[jschema.Ref].Target, at)
 	}
 	return nil, connect.DataErrorf("Unsupported criterion allOf for %s", s)
 }
 
 // collected are the properties of an allOf.
 type collected struct {
-	properties []schema.Property
+	properties []jschema.Property
 	required   map[string]bool
-	visited    map[*schema.Schema]bool
+	visited    map[*jschema.Schema]bool
 	at         map[string]int // indexes of the properties
 	budget     *budget.Budget
 }
 
-func (c *collected) add(s *schema.Schema) {
+func (c *collected) add(s *jschema.Schema) {
 	if c.visited[s] || !s.Enter(c.budget) {
 		return
 	}
 	defer c.budget.Leave()
 	c.visited[s] = true
 	switch {
-	case s.Kind == schema.Ref:
+	case s.Kind == jschema.Ref:
 		c.add(s.Target)
-	case s.Kind == schema.Combined && s.Criterion == schema.AllOf:
+	case s.Kind == jschema.Combined && s.Criterion == jschema.AllOf:
 		for _, part := range s.Parts {
 			c.add(part)
 		}
-	case s.Kind == schema.Object:
+	case s.Kind == jschema.Object:
 		for _, p := range s.Properties {
 			c.required[p.Name] = s.Required[p.Name]
 			if at, known := c.at[p.Name]; known {

@@ -4,7 +4,8 @@ package jsonschema
 
 import (
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
+	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
@@ -30,9 +31,9 @@ type writeShared struct {
 // they are.
 func (o Options) encoder(s *connect.Schema) registered.Encoder {
 	if s == nil {
-		return func(dst []byte, v connect.Value) ([]byte, bool, error) { return format.AppendJSON(dst, v), false, nil }
+		return func(dst []byte, v connect.Value) ([]byte, bool, error) { return connectjson.Append(dst, v), false, nil }
 	}
-	p := o.writePlan(s, &writeShared{format.ScalarWriter(o.NumericDecimals)})
+	p := o.writePlan(s, &writeShared{connectjson.ScalarWriter(o.NumericDecimals)})
 	return func(dst []byte, v connect.Value) ([]byte, bool, error) {
 		out, present, err := p.append(dst, v)
 		return out, !present, err
@@ -46,7 +47,7 @@ func (o Options) writePlan(s *connect.Schema, shared *writeShared) *writePlan {
 	}
 	for _, f := range s.Fields() {
 		field := o.writePlan(f.Schema, shared)
-		field.name, field.label = f.Name, append(format.AppendJSONString(nil, []byte(f.Name)), ':')
+		field.name, field.label = f.Name, append(connectjson.AppendString(nil, []byte(f.Name)), ':')
 		p.fields = append(p.fields, field)
 	}
 	if s.Elem() != nil {
@@ -76,7 +77,7 @@ func (p *writePlan) append(dst []byte, v connect.Value) (out []byte, present boo
 		return dst, true, err
 	}
 	if kind := connect.KindOf(p.schema); v.Kind() != kind {
-		return dst, true, format.ValueErrorf("Invalid type for %s: %s", p.schema.Type(), v.Kind())
+		return dst, true, payload.Errorf("Invalid type for %s: %s", p.schema.Type(), v.Kind())
 	}
 	switch {
 	case p.union:
@@ -103,7 +104,7 @@ func (p *writePlan) branch(dst []byte, st *connect.Struct) ([]byte, bool, error)
 
 func (p *writePlan) structure(dst []byte, st *connect.Struct) ([]byte, error) {
 	if !st.Schema.Equal(p.schema) {
-		return dst, format.ValueErrorf("Mismatching schema.")
+		return dst, payload.Errorf("Mismatching schema.")
 	}
 	dst = append(dst, '{')
 	empty := len(dst)
@@ -114,7 +115,7 @@ func (p *writePlan) structure(dst []byte, st *connect.Struct) ([]byte, error) {
 		}
 		out, present, err := f.append(append(dst, f.label...), st.Values[i])
 		if err != nil {
-			return dst, format.InField(err, f.name)
+			return dst, payload.InField(err, f.name)
 		}
 		if dst = out; !present {
 			dst = dst[:start]

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/payload"
 )
 
 func indexList(indexes []byte) []int64 {
@@ -28,7 +28,7 @@ func indexList(indexes []byte) []int64 {
 	return list
 }
 
-func integer(to connect.Kind, n int64) connect.Value { return format.Integer(to, n) }
+func integer(to connect.Kind, n int64) connect.Value { return payload.Integer(to, n) }
 
 // slot returns the slot of a tag, and nil for unknown fields.
 func (p *readPlan) slot(tag int) *readSlot {
@@ -50,7 +50,7 @@ const fewLists = 16
 // message reads a message. Strings and bytes alias data.
 func (p *readPlan) message(a *connect.Arena, data []byte, depth int) (connect.Value, error) {
 	if depth > maxDepth {
-		return connect.Null(), format.ValueErrorf("messages are nested deeper than %d", maxDepth)
+		return connect.Null(), payload.Errorf("messages are nested deeper than %d", maxDepth)
 	}
 	if p.raw != nil {
 		return p.wrapped(a, data, depth)
@@ -81,7 +81,7 @@ func (p *readPlan) message(a *connect.Arena, data []byte, depth int) (connect.Va
 	for len(data) > 0 {
 		tag, wire, number, inner, rest, err := next(data)
 		if err != nil {
-			return connect.Null(), format.ValueErrorf("%v", err)
+			return connect.Null(), payload.Errorf("%v", err)
 		}
 		data = rest
 		s := p.slot(tag)
@@ -89,7 +89,7 @@ func (p *readPlan) message(a *connect.Arena, data []byte, depth int) (connect.Va
 			continue
 		}
 		if err := s.read(a, values, used, wire, number, inner, depth); err != nil {
-			return connect.Null(), format.InField(err, s.name)
+			return connect.Null(), payload.InField(err, s.name)
 		}
 	}
 	if st == nil {
@@ -120,7 +120,7 @@ func (p *readPlan) wrapped(a *connect.Arena, data []byte, depth int) (connect.Va
 			out, err = p.raw.one(a, wire, number, inner, depth)
 		}
 		if err != nil {
-			return connect.Null(), format.ValueErrorf("%v", err)
+			return connect.Null(), payload.Errorf("%v", err)
 		}
 		data = rest
 	}
@@ -132,7 +132,7 @@ func (p *readPlan) reserve(a *connect.Arena, data []byte, values []connect.Value
 	for len(data) > 0 {
 		tag, wire, _, inner, rest, err := next(data)
 		if err != nil {
-			return format.ValueErrorf("%v", err)
+			return payload.Errorf("%v", err)
 		}
 		data = rest
 		if s := p.slot(tag); s != nil && s.list >= 0 {
@@ -212,7 +212,7 @@ func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wi
 	for len(inner) > 0 {
 		number, n := packed(inner, s.kind.wire())
 		if n <= 0 {
-			return format.ValueErrorf("%v", errTruncated)
+			return payload.Errorf("%v", errTruncated)
 		}
 		inner = inner[n:]
 		v, err := s.one(a, s.kind.wire(), number, nil, depth)
@@ -241,7 +241,7 @@ func packed(data []byte, wire uint64) (number uint64, n int) {
 func (s *readSlot) entry(a *connect.Arena, wire uint64, data []byte, depth int) (connect.MapEntry, error) {
 	e := connect.MapEntry{Key: s.key.zero, Value: s.value.zero}
 	if wire != wireBytes {
-		return e, format.ValueErrorf("the field has wire type %d, which does not fit its type", wire)
+		return e, payload.Errorf("the field has wire type %d, which does not fit its type", wire)
 	}
 	if e.Value.IsNull() && s.value.inner != nil { // an absent message in a map is an empty one
 		var err error
@@ -253,7 +253,7 @@ func (s *readSlot) entry(a *connect.Arena, wire uint64, data []byte, depth int) 
 		tag, wire, number, inner, rest, err := next(data)
 		switch {
 		case err != nil:
-			err = format.ValueErrorf("%v", err)
+			err = payload.Errorf("%v", err)
 		case tag == 1:
 			e.Key, err = s.key.one(a, wire, number, inner, depth)
 		case tag == 2:
@@ -270,7 +270,7 @@ func (s *readSlot) entry(a *connect.Arena, wire uint64, data []byte, depth int) 
 // one reads a single value.
 func (s *readSlot) one(a *connect.Arena, wire, number uint64, inner []byte, depth int) (connect.Value, error) {
 	if wire != s.kind.wire() {
-		return connect.Null(), format.ValueErrorf("the field has wire type %d, which does not fit its type", wire)
+		return connect.Null(), payload.Errorf("the field has wire type %d, which does not fit its type", wire)
 	}
 	switch s.kind {
 	case kindUnsigned:
@@ -287,7 +287,7 @@ func (s *readSlot) one(a *connect.Arena, wire, number uint64, inner []byte, dept
 		return connect.Bool(number != 0), nil
 	case kindString:
 		if !utf8.Valid(inner) {
-			return connect.Null(), format.ValueErrorf("Protocol message had invalid UTF-8.")
+			return connect.Null(), payload.Errorf("Protocol message had invalid UTF-8.")
 		}
 		return connect.StringOf(inner), nil
 	case kindBytes:
@@ -315,7 +315,7 @@ func readLogical(k kind, data []byte) (connect.Value, error) {
 	for len(data) > 0 {
 		tag, wire, number, inner, rest, err := next(data)
 		if err != nil {
-			return connect.Null(), format.ValueErrorf("%v", err)
+			return connect.Null(), payload.Errorf("%v", err)
 		}
 		if data = rest; wire == wireBytes && tag == 1 {
 			unscaled = inner
@@ -332,12 +332,12 @@ func readLogical(k kind, data []byte) (connect.Value, error) {
 	case kindDate:
 		t := time.Date(int(n[1]), time.Month(n[2]), int(n[3]), 0, 0, 0, 0, time.UTC)
 		if t.Year() != int(n[1]) || int64(t.Month()) != n[2] || int64(t.Day()) != n[3] {
-			return connect.Null(), format.ValueErrorf("%d-%d-%d is not a date", n[1], n[2], n[3])
+			return connect.Null(), payload.Errorf("%d-%d-%d is not a date", n[1], n[2], n[3])
 		}
 		return connect.Date(int32(t.Unix() / 86400)), nil
 	case kindTime:
 		if n[1] < 0 || n[1] > 23 || n[2] < 0 || n[2] > 59 || n[3] < 0 || n[3] > 59 || n[4] < 0 || n[4] >= 1e9 {
-			return connect.Null(), format.ValueErrorf("%d:%d:%d is not a time of day", n[1], n[2], n[3])
+			return connect.Null(), payload.Errorf("%d:%d:%d is not a time of day", n[1], n[2], n[3])
 		}
 		return connect.Time(int32(n[1]*3_600_000 + n[2]*60_000 + n[3]*1000 + n[4]/1_000_000)), nil
 	}

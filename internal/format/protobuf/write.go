@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
@@ -57,7 +57,7 @@ func (p *writePlan) append(dst []byte, v connect.Value) ([]byte, error) {
 		return p.fields[0].append(dst, v)
 	}
 	if v.Kind() != connect.KindStruct || !v.Struct().Schema.Equal(p.schema) {
-		return dst, format.ValueErrorf("Mismatching struct schema")
+		return dst, payload.Errorf("Mismatching struct schema")
 	}
 	values := v.Struct().Values
 	for _, f := range p.fields {
@@ -67,7 +67,7 @@ func (p *writePlan) append(dst []byte, v connect.Value) ([]byte, error) {
 		}
 		var err error
 		if dst, err = f.append(dst, value); err != nil {
-			return dst, format.InField(err, f.name)
+			return dst, payload.InField(err, f.name)
 		}
 	}
 	return dst, nil
@@ -97,7 +97,7 @@ func (f *writeField) append(dst []byte, v connect.Value) ([]byte, error) {
 
 func (f *writeField) check(s *connect.Schema, v connect.Value) error {
 	if v.Kind() != connect.KindOf(s) {
-		return format.ValueErrorf("Invalid type for %s: %s", s, v.Kind())
+		return payload.Errorf("Invalid type for %s: %s", s, v.Kind())
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (f *writeField) array(dst []byte, v connect.Value) ([]byte, error) {
 	for i := range list {
 		err := f.check(f.elem, list[i])
 		if list[i].IsNull() {
-			err = format.ValueErrorf("Protobuf has no null in a repeated field")
+			err = payload.Errorf("Protobuf has no null in a repeated field")
 		}
 		if err == nil {
 			if !f.packed {
@@ -152,7 +152,7 @@ func (f *writeField) array(dst []byte, v connect.Value) ([]byte, error) {
 			dst, err = f.one(dst, list[i])
 		}
 		if err != nil {
-			return dst, format.InField(err, "["+strconv.Itoa(i)+"]")
+			return dst, payload.InField(err, "["+strconv.Itoa(i)+"]")
 		}
 	}
 	if f.packed {
@@ -186,7 +186,7 @@ func (f *writeField) one(dst []byte, v connect.Value) ([]byte, error) {
 	case kindEnum:
 		n, ok := f.symbol(v)
 		if !ok {
-			return dst, format.ValueErrorf("the enum has no value %s", v.Str())
+			return dst, payload.Errorf("the enum has no value %s", v.Str())
 		}
 		return binary.AppendUvarint(dst, uint64(n)), nil
 	case kindMessage:
@@ -273,7 +273,7 @@ func appendLogical(dst []byte, k kind, v connect.Value) ([]byte, error) {
 	case kindTime:
 		ms := v.Int()
 		if ms < 0 || ms > 86_400_000 {
-			return dst, format.ValueErrorf("Time values must use number of millis greater than 0 and less than 86400000")
+			return dst, payload.Errorf("Time values must use number of millis greater than 0 and less than 86400000")
 		}
 		number(1, ms/3_600_000%24)
 		number(2, ms/60_000%60)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/payload"
 )
 
 const (
@@ -122,7 +122,7 @@ func (c *Converter) FromConnect(dst []byte, topic string, s *connect.Schema, v c
 
 func writeError(topic string, err error) error {
 	//lint:ignore ST1005 the text is Confluent's, which users search for
-	return &connect.DataError{Field: format.FieldOf(err), Err: fmt.Errorf("Converting Kafka Connect data to byte[] failed due to serialization error of topic %s: %w", topic, err)}
+	return &connect.DataError{Field: payload.FieldOf(err), Err: fmt.Errorf("Converting Kafka Connect data to byte[] failed due to serialization error of topic %s: %w", topic, err)}
 }
 
 // findWriting returns errors of the registry that may be temporary, which are not cached.

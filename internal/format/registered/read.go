@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
-	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/format/payload"
 )
 
 // ToConnect reads a message; nil is null.
@@ -49,7 +49,7 @@ func (c *Converter) ToConnect(a *connect.Arena, topic string, data []byte) (*con
 
 func (c *Converter) readError(topic string, err error) error {
 	//lint:ignore ST1005 the text is Confluent's, which users search for
-	return &connect.DataError{Field: format.FieldOf(err), Err: fmt.Errorf("Converting byte[] to Kafka Connect data failed due to serialization error of topic %s: %w", topic, err)}
+	return &connect.DataError{Field: payload.FieldOf(err), Err: fmt.Errorf("Converting byte[] to Kafka Connect data failed due to serialization error of topic %s: %w", topic, err)}
 }
 
 func (c *Converter) findReading(key readKey) (*reading, error) {

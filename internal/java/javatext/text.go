@@ -106,3 +106,16 @@ func Settings(props map[string]string) string {
 	}
 	return "{" + strings.Join(parts, ", ") + "}"
 }
+
+// ClassName returns the Java class of the values of a kind, as Kafka Connect names it in errors.
+func ClassName(k connect.Kind) string { return classes[k] }
+
+var classes = map[connect.Kind]string{
+	connect.KindBool: "java.lang.Boolean", connect.KindInt8: "java.lang.Byte", connect.KindInt16: "java.lang.Short",
+	connect.KindInt32: "java.lang.Integer", connect.KindInt64: "java.lang.Long", connect.KindFloat32: "java.lang.Float",
+	connect.KindFloat64: "java.lang.Double", connect.KindString: "java.lang.String", connect.KindBytes: "[B",
+	connect.KindArray: "java.util.ArrayList", connect.KindMap: "java.util.HashMap",
+	connect.KindStruct:  "org.apache.kafka.connect.data.Struct",
+	connect.KindDecimal: "java.math.BigDecimal", connect.KindDate: "java.util.Date",
+	connect.KindTime: "java.util.Date", connect.KindTimestamp: "java.util.Date",
+}

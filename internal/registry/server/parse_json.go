@@ -4,13 +4,13 @@ package server
 
 import (
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
-	"github.com/connectd/connectd/internal/format/jsonschema/jsonschema"
+	"github.com/connectd/connectd/internal/format/jsonschema/jschema"
 )
 
 // parsedJSON is a JSON Schema.
 type parsedJSON struct {
 	value  *avroschema.JSON
-	schema *jsonschema.Schema
+	schema *jschema.Schema
 }
 
 func parseJSON(text string, refs []reference) (parsed, error) {
@@ -22,7 +22,7 @@ func parseJSON(text string, refs []reference) (parsed, error) {
 	for _, ref := range refs {
 		known[ref.name] = ref.text
 	}
-	s, err := jsonschema.Parse(v, known)
+	s, err := jschema.Parse(v, known)
 	if err != nil {
 		return nil, err
 	}
@@ -30,13 +30,13 @@ func parseJSON(text string, refs []reference) (parsed, error) {
 }
 
 func (p parsedJSON) kind() string        { return typeJSON }
-func (p parsedJSON) text() string        { return jsonschema.Canonical(p.value) }
+func (p parsedJSON) text() string        { return jschema.Canonical(p.value) }
 func (p parsedJSON) resolved() string    { return p.text() }
-func (p parsedJSON) normalized() parsed  { return parsedJSON{jsonschema.Normalize(p.value), p.schema} }
+func (p parsedJSON) normalized() parsed  { return parsedJSON{jschema.Normalize(p.value), p.schema} }
 func (p parsedJSON) equal(o parsed) bool { return p.text() == o.text() }
 
 func (p parsedJSON) unreadable(writer parsed, readerName, writerName string) []string {
-	found, err := jsonschema.Check(writer.(parsedJSON).schema, p.schema)
+	found, err := jschema.Check(writer.(parsedJSON).schema, p.schema)
 	if err != nil {
 		return undecided(err)
 	}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records what Confluent's converters and schemas do, with its own classes, for the tests of internal/format/jsonschema/jsonschema,
+# Records what Confluent's converters and schemas do, with its own classes, for the tests of internal/format/jsonschema/jschema,
 # internal/format/protobuf/protoschema, internal/format/jsonschema and internal/format/protobuf. Needs java 17, mvn and git. Confluent's artifacts are not on Maven Central, so the
 # sources are compiled.
 #    record.sh [DIR]    keeps the build in DIR, by default a new directory

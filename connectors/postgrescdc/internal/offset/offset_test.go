@@ -8,7 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
-	"github.com/connectd/connectd/internal/format"
+	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -94,7 +94,7 @@ func FuzzOffset(f *testing.F) {
 	f.Add(`{"connectd_end":1,"connectd_notifications":"{\"list\":[{\"aggregate\":\"Initial Snapshot\",\"type\":\"COMPLETED\",\"data\":[[\"status\",\"x\"]]}]}"}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		defer testkit.Bounded(t, testkit.Small)()
-		v, err := format.ParseJSON(new(connect.Arena), []byte(text))
+		v, err := connectjson.Parse(new(connect.Arena), []byte(text))
 		if err != nil {
 			return
 		}
