@@ -52,7 +52,7 @@ func (s Settings) secure(conf *sarama.Config, c connect.Config) error {
 		conf.Net.SASL.Mechanism = sarama.SASLTypePlaintext
 	default:
 		conf.Net.SASL.Mechanism = sarama.SASLMechanism(mechanism)
-		conf.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramClient{sha512: mechanism == "SCRAM-SHA-512"} }
+		conf.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return newSCRAMClient(mechanism) }
 	}
 	return nil
 }

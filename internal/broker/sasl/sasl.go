@@ -7,11 +7,11 @@ package sasl
 import (
 	"bytes"
 	"crypto/sha256"
-	"crypto/sha512"
 	"crypto/subtle"
 	"errors"
-	"hash"
 	"sync"
+
+	"github.com/xdg-go/scram"
 )
 
 // Mechanisms are the supported mechanisms.
@@ -29,14 +29,14 @@ type Users struct {
 
 	mu sync.Mutex
 	// verifiers are computed when a user needs them first, which takes milliseconds.
-	verifiers map[verifierKey]*verifier
+	verifiers map[verifierKey]scram.StoredCredentials
 }
 
 type verifierKey struct{ mechanism, user string }
 
 // NewUsers returns users by name.
 func NewUsers(passwords map[string]string) *Users {
-	return &Users{passwords: passwords, verifiers: map[verifierKey]*verifier{}}
+	return &Users{passwords: passwords, verifiers: map[verifierKey]scram.StoredCredentials{}}
 }
 
 // Exchange is the authentication of one client.
@@ -52,9 +52,9 @@ func (u *Users) Begin(mechanism string) Exchange {
 	case "PLAIN":
 		return &plain{users: u}
 	case "SCRAM-SHA-256":
-		return &scram{users: u, mechanism: mechanism, hash: sha256.New}
+		return u.beginSCRAM(mechanism, scram.SHA256)
 	case "SCRAM-SHA-512":
-		return &scram{users: u, mechanism: mechanism, hash: func() hash.Hash { return sha512.New() }}
+		return u.beginSCRAM(mechanism, scram.SHA512)
 	}
 	return nil
 }

@@ -3,7 +3,10 @@
 package sasl
 
 import (
+	"errors"
 	"testing"
+
+	"github.com/xdg-go/scram"
 
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -20,6 +23,36 @@ func TestPlain(t *testing.T) {
 	}
 	if users.Begin("GSSAPI") != nil {
 		t.Error("an unsupported mechanism begins an exchange")
+	}
+}
+
+func TestSCRAM(t *testing.T) {
+	users := NewUsers(map[string]string{"alice": "a\u00a0b"})
+	for _, c := range []struct {
+		id, user, password string
+		want               error
+	}{
+		{"", "alice", "a\u00a0b", nil},
+		{"alice", "alice", "a\u00a0b", nil},
+		{"bob", "alice", "a\u00a0b", ErrCredentials},
+		{"", "alice", "a b", ErrCredentials}, // what SASLprep makes of the password
+		{"", "bob", "", ErrCredentials},
+	} {
+		client, err := scram.SHA256.NewClientUnprepped(c.user, c.password, c.id)
+		testkit.Must(t, err)
+		conversation, server := client.NewConversation(), users.Begin("SCRAM-SHA-256")
+		var answer []byte
+		for done := false; !done && err == nil; {
+			message, clientErr := conversation.Step(string(answer))
+			testkit.Must(t, clientErr)
+			answer, done, err = server.Step([]byte(message))
+		}
+		if !errors.Is(err, c.want) || server.User() != c.user {
+			t.Errorf("%+v: user %q, error %v", c, server.User(), err)
+		}
+	}
+	if _, _, err := users.Begin("SCRAM-SHA-256").Step([]byte("n,,x=alice,r=x")); !errors.Is(err, errMessage) {
+		t.Errorf("a message without a user: %v", err)
 	}
 }
 
