@@ -7,6 +7,7 @@
 // commits (task.go), and when snapshots and signals have their turn. What it works with is in
 // packages under internal/. Each imports only those above it in this list, and none the task:
 //
+//	pgvalue    parsers of the text and binary formats of values
 //	settings   the configuration, parsed once: filters, masks, names; opens no connection
 //	server     sessions, the replication slot, the publication, identity and timeline of the server
 //	resources  the slot and the publications as resources: who uses them, and how they are dropped

@@ -126,7 +126,7 @@ func TestImportsPointInward(t *testing.T) {
 }
 
 // postgresLayers are the packages under connectors/postgrescdc/internal/, from the bottom up.
-var postgresLayers = []string{"settings", "server", "resources", "offset", "coverage", "stream", "table", "event", "preflight", "snapshot", "signals", "deletes"}
+var postgresLayers = []string{"pgvalue", "settings", "server", "resources", "offset", "coverage", "stream", "table", "event", "preflight", "snapshot", "signals", "deletes"}
 
 // TestPostgresLayersPointDownward lets a package import those below it, and never the
 // connector itself.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // array returns the form of an array type. Elements may be null except for enums, whose elements
@@ -63,7 +64,7 @@ type array struct {
 }
 
 const (
-	errArray      = malformed("must be an array as {a,b}")
+	errArray      = pgvalue.Malformed("must be an array as {a,b}")
 	errDimensions = unfit("has a different number of dimensions than the column declares")
 )
 
@@ -79,7 +80,7 @@ func (d array) text(a *connect.Arena, data []byte) (connect.Value, error) {
 	}
 	v, rest, err := d.level(a, data, 1)
 	if err == nil && len(rest) != 0 {
-		err = errTrailing
+		err = pgvalue.ErrTrailing
 	}
 	return v, err
 }
@@ -183,7 +184,7 @@ func (d array) nested(a *connect.Arena, data []byte, depth int) (connect.Value, 
 // word returns the bytes of a scalar item without quotes and escapes.
 func (d array) word(a *connect.Arena, data []byte) (raw, rest []byte, quoted bool, err error) {
 	if len(data) > 0 && data[0] == '"' {
-		raw, rest, err = unquote(a, data)
+		raw, rest, err = pgvalue.Unquote(a, data)
 		if err == nil && (len(rest) == 0 || rest[0] != d.delimiter && rest[0] != '}') {
 			err = errArray
 		}
@@ -203,38 +204,6 @@ func (d array) word(a *connect.Arena, data []byte) (raw, rest []byte, quoted boo
 	return nil, nil, false, errArray
 }
 
-// unquote returns the text in double quotes and the rest after it. Without escapes the text aliases
-// data.
-func unquote(a *connect.Arena, data []byte) (raw, rest []byte, err error) {
-	escaped := false
-	for i := 1; i < len(data); i++ {
-		switch data[i] {
-		case '\\':
-			escaped = true
-			i++
-		case '"':
-			raw, rest = data[1:i], data[i+1:]
-			if escaped {
-				raw = unescape(a, raw)
-			}
-			return raw, rest, nil
-		}
-	}
-	return nil, nil, malformed("must have a closing quote")
-}
-
-// unescape drops the backslash before each escaped byte.
-func unescape(a *connect.Arena, data []byte) []byte {
-	out := a.Bytes(len(data))[:0]
-	for i := 0; i < len(data); i++ {
-		if data[i] == '\\' {
-			i++
-		}
-		out = append(out, data[i])
-	}
-	return out
-}
-
 func isNull(word []byte) bool {
 	return len(word) == 4 && word[0]|0x20 == 'n' && word[1]|0x20 == 'u' && word[2]|0x20 == 'l' && word[3]|0x20 == 'l'
 }
@@ -247,11 +216,11 @@ func (d array) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 		return connect.Null(), errNoBinary
 	}
 	if len(data) < 12 {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	dims, rest := int(binary.BigEndian.Uint32(data)), data[12:]
 	if dims < 0 || dims > maxDimensions || len(rest) < 8*dims {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	if dims == 0 {
 		return connect.Array(nil), nil
@@ -261,7 +230,7 @@ func (d array) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	for i := range dims {
 		sizes[i] = int(int32(binary.BigEndian.Uint32(rest[8*i:])))
 		if total *= int64(sizes[i]); total > int64(len(rest)/4) || sizes[i] <= 0 {
-			return connect.Null(), errBinary
+			return connect.Null(), pgvalue.ErrBinary
 		}
 	}
 	if d.levels > 0 && d.levels != dims {
@@ -269,7 +238,7 @@ func (d array) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	}
 	v, rest, err := d.binaryLevel(a, rest[8*dims:], sizes[:dims], 1)
 	if err == nil && len(rest) != 0 {
-		err = errTrailing
+		err = pgvalue.ErrTrailing
 	}
 	return v, err
 }
@@ -300,14 +269,14 @@ func (d array) binaryLevel(a *connect.Arena, data []byte, sizes []int, depth int
 
 func (d array) binaryItem(a *connect.Arena, data []byte) (connect.Value, []byte, error) {
 	if len(data) < 4 {
-		return connect.Null(), nil, errBinary
+		return connect.Null(), nil, pgvalue.ErrBinary
 	}
 	n, data := int(int32(binary.BigEndian.Uint32(data))), data[4:]
 	if n == -1 {
 		return connect.Null(), data, nil
 	}
 	if n < 0 || n > len(data) {
-		return connect.Null(), nil, errBinary
+		return connect.Null(), nil, pgvalue.ErrBinary
 	}
 	v, err := d.elem.binary(a, data[:n])
 	return v, data[n:], err

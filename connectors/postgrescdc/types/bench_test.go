@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // commonValues are the types of usual tables, with the text that a server sends.
@@ -102,7 +103,7 @@ func TestAllocations(t *testing.T) {
 				}
 			}
 		})
-		if most := float64(perBatch/chunkSize + 1); got > most {
+		if most := float64(perBatch/pgvalue.DecimalsPerChunk + 1); got > most {
 			t.Errorf("%s: %v allocations for %d values, want %v at most", c.name, got, perBatch, most)
 		}
 	}

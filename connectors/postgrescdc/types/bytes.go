@@ -4,10 +4,10 @@ package types
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/hex"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // sourceText is how the text format of a type represents its bytes.
@@ -40,7 +40,7 @@ func (d binaryBytes) text(a *connect.Arena, data []byte) (connect.Value, error) 
 	if d.source == plainText {
 		return d.show(a, a.Copy(data)), nil
 	}
-	raw, err := decodeBytea(a, data)
+	raw, err := pgvalue.DecodeBytea(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -72,51 +72,6 @@ func (d binaryBytes) show(a *connect.Arena, raw []byte) connect.Value {
 	return connect.StringOf(out)
 }
 
-const errBytea = malformed("must be bytea in hex or escape format")
-
-// decodeBytea decodes both formats of bytea_output, since a session outside of our control may use
-// either.
-func decodeBytea(a *connect.Arena, data []byte) ([]byte, error) {
-	if len(data) < 2 || data[0] != '\\' || data[1] != 'x' {
-		return decodeEscape(a, data)
-	}
-	digits := data[2:]
-	if len(digits)%2 != 0 {
-		return nil, errBytea
-	}
-	out := a.Bytes(len(digits) / 2)
-	for i := range out {
-		high, low := hexValue(digits[2*i]), hexValue(digits[2*i+1])
-		if high > 15 || low > 15 {
-			return nil, errBytea
-		}
-		out[i] = high<<4 | low
-	}
-	return out, nil
-}
-
-func decodeEscape(a *connect.Arena, data []byte) ([]byte, error) {
-	out := a.Bytes(len(data))[:0]
-	for i := 0; i < len(data); i++ {
-		if data[i] != '\\' {
-			out = append(out, data[i])
-			continue
-		}
-		rest := data[i+1:]
-		if len(rest) > 0 && rest[0] == '\\' {
-			out, i = append(out, '\\'), i+1
-			continue
-		}
-		if len(rest) < 3 || rest[0] > '3' || !isOctal(rest[0]) || !isOctal(rest[1]) || !isOctal(rest[2]) {
-			return nil, errBytea
-		}
-		out, i = append(out, (rest[0]-'0')<<6|(rest[1]-'0')<<3|(rest[2]-'0')), i+3
-	}
-	return out, nil
-}
-
-func isOctal(c byte) bool { return c >= '0' && c <= '7' }
-
 // bit reads bit(1) and varbit(1), which are booleans.
 type bit struct{}
 
@@ -125,16 +80,16 @@ func (bit) text(_ *connect.Arena, data []byte) (connect.Value, error) {
 		return connect.Null(), errNoBit
 	}
 	if len(data) != 1 || data[0] != '0' && data[0] != '1' {
-		return connect.Null(), malformed("must be one bit")
+		return connect.Null(), pgvalue.Malformed("must be one bit")
 	}
 	return connect.Bool(data[0] == '1'), nil
 }
 
 func (bit) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
-	n, packed, err := packedBits(data)
+	n, packed, err := pgvalue.PackedBits(data)
 	switch {
 	case err != nil || n > 1:
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	case n == 0:
 		return connect.Null(), errNoBit
 	}
@@ -157,14 +112,14 @@ func (bitSet) text(a *connect.Arena, data []byte) (connect.Value, error) {
 			out[(last-i)/8] |= 1 << ((last - i) % 8)
 		case '0':
 		default:
-			return connect.Null(), malformed("must be bits")
+			return connect.Null(), pgvalue.Malformed("must be bits")
 		}
 	}
 	return connect.Bytes(trimZeros(out)), nil
 }
 
 func (bitSet) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	n, packed, err := packedBits(data)
+	n, packed, err := pgvalue.PackedBits(data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -175,18 +130,6 @@ func (bitSet) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 		}
 	}
 	return connect.Bytes(trimZeros(out)), nil
-}
-
-// packedBits returns the number of bits, and the bits with the first one highest.
-func packedBits(data []byte) (int, []byte, error) {
-	if len(data) < 4 {
-		return 0, nil, errBinary
-	}
-	n, packed := binary.BigEndian.Uint32(data), data[4:]
-	if uint64(len(packed)) != (uint64(n)+7)/8 {
-		return 0, nil, errBinary
-	}
-	return int(n), packed, nil
 }
 
 func trimZeros(b []byte) []byte {

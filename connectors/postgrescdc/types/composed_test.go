@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 func TestArrays(t *testing.T) {
@@ -90,11 +91,11 @@ func TestHstore(t *testing.T) {
 		{"order of Java", "map", `"é"=>"1", "a b"=>"2"`, `{"a b":"2","é":"1"}`},
 		{"empty", "", "", `"{}"`},
 		{"empty map", "map", "", `{}`},
-		{"null key", "", `NULL=>"a"`, "malformed: " + errHstore.Error()},
-		{"no value", "", `"a"=>`, "malformed: " + errHstore.Error()},
-		{"no arrow", "", `"a""b"`, "malformed: " + errHstore.Error()},
-		{"comma at the end", "", `"a"=>"b", `, "malformed: " + errHstore.Error()},
-		{"words", "", `a=>b`, "malformed: " + errHstore.Error()},
+		{"null key", "", `NULL=>"a"`, "malformed: " + pgvalue.ErrHstore.Error()},
+		{"no value", "", `"a"=>`, "malformed: " + pgvalue.ErrHstore.Error()},
+		{"no arrow", "", `"a""b"`, "malformed: " + pgvalue.ErrHstore.Error()},
+		{"comma at the end", "", `"a"=>"b", `, "malformed: " + pgvalue.ErrHstore.Error()},
+		{"words", "", `a=>b`, "malformed: " + pgvalue.ErrHstore.Error()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var a connect.Arena
@@ -175,11 +176,11 @@ func TestComposite(t *testing.T) {
 		{"nothing", `(,,,,)`, `{"street":null,"zip":null,"inner":null,"tags":null}`},
 		{"empty text", `("",,,,)`, `{"street":"","zip":null,"inner":null,"tags":null}`},
 		{"quotes", `("a""b\\c",,,,)`, `{"street":"a\"b\\c","zip":null,"inner":null,"tags":null}`},
-		{"too few fields", `(a,1)`, "malformed: " + errComposite.Error()},
-		{"too many fields", `(a,1,,,,)`, "malformed: " + errComposite.Error()},
+		{"too few fields", `(a,1)`, "malformed: " + pgvalue.ErrRow.Error()},
+		{"too many fields", `(a,1,,,,)`, "malformed: " + pgvalue.ErrRow.Error()},
 		{"field that is none", `(a,x,,,)`, "malformed: must be a number"},
-		{"open", `(a,1`, "malformed: " + errComposite.Error()},
-		{"open quotes", `("a`, "malformed: " + errComposite.Error()},
+		{"open", `(a,1`, "malformed: " + pgvalue.ErrRow.Error()},
+		{"open quotes", `("a`, "malformed: " + pgvalue.ErrRow.Error()},
 		{"text after", `(a,1,,,)x`, "malformed: must end here"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

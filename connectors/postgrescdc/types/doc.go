@@ -6,8 +6,8 @@
 // Load reads the types of a database into a Catalog. Plan combines a column, the catalog and
 // the modes into a ColumnPlan: the schema of the field, with name, version, parameters and
 // default, and a decoder for the text format (and, for common types, for the binary format).
-// A plan is created once per relation; decoding then needs no map, no reflection, no lock,
-// and no allocation outside of the batch's arena.
+// Package pgvalue parses these formats. A plan is created once per relation; decoding then needs
+// no map, no reflection, no lock, and no allocation outside of the batch's arena.
 //
 // The text format depends on settings of the session. Both the replication connection and
 // snapshot sessions must use Settings.

@@ -5,6 +5,8 @@ package types
 import (
 	"errors"
 	"fmt"
+
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // ValueError reports a value that could not be decoded.
@@ -32,21 +34,8 @@ type unfit string
 
 func (u unfit) Error() string { return string(u) }
 
-// malformed is the reason why the bytes are not a value of the type.
-type malformed string
-
-func (m malformed) Error() string { return string(m) }
-
 const (
-	errNotANumber  = malformed("must be a number")
-	errIntRange    = malformed("must be in the range of the type")
-	errLength      = malformed("must have the length of the type")
-	errDate        = malformed("must be a date as YYYY-MM-DD")
-	errClock       = malformed("must be a time of day as HH:MM:SS")
-	errZone        = malformed("must end in a UTC offset as +HH:MM")
-	errTrailing    = malformed("must end here")
-	errBinary      = malformed("must be a binary value of the length that the type has")
-	errNoBinary    = malformed("has an unsupported binary format")
+	errNoBinary    = pgvalue.Malformed("has an unsupported binary format")
 	errNoDecimal   = unfit("cannot be represented as a decimal; set decimal.handling.mode to string or double")
 	errMicros      = unfit("is out of range for 64-bit microseconds")
 	errNanos       = unfit("is out of range for 64-bit nanoseconds, 1677 to 2262")

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 const geometryPackage = "io.debezium.data.geometry."
@@ -89,43 +90,6 @@ func appendWKBPoint(dst []byte, x, y float64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(y))
 }
 
-// numbers are the coordinates of a geometric text: how they are grouped is known by the type.
-type numbers struct {
-	rest []byte
-	err  error
-}
-
-// next returns the next coordinate, past brackets and commas.
-func (n *numbers) next() float64 {
-	start := 0
-	for start < len(n.rest) && bytes.IndexByte([]byte("()[]<>{},"), n.rest[start]) >= 0 {
-		start++
-	}
-	end := start
-	for end < len(n.rest) && bytes.IndexByte([]byte("()[]<>{},"), n.rest[end]) < 0 {
-		end++
-	}
-	f, err := parseFloat(n.rest[start:end], 64)
-	if err != nil && n.err == nil {
-		n.err = err
-	}
-	n.rest = n.rest[end:]
-	return f
-}
-
-// done reports an error, or coordinates that are too many.
-func (n *numbers) done() error {
-	if n.err != nil {
-		return n.err
-	}
-	for _, c := range n.rest {
-		if c != ')' && c != ']' && c != '>' && c != '}' {
-			return errTrailing
-		}
-	}
-	return nil
-}
-
 // point reads (x,y).
 type point struct {
 	noBinary
@@ -133,9 +97,9 @@ type point struct {
 }
 
 func (d point) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n := numbers{rest: data}
-	x, y := n.next(), n.next()
-	if err := n.done(); err != nil {
+	n := pgvalue.Coordinates{Rest: data}
+	x, y := n.Next(), n.Next()
+	if err := n.Done(); err != nil {
 		return connect.Null(), err
 	}
 	return newPoint(a, d.schema, x, y), nil
@@ -155,9 +119,9 @@ type circle struct {
 }
 
 func (d circle) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n := numbers{rest: data}
-	x, y, radius := n.next(), n.next(), n.next()
-	if err := n.done(); err != nil {
+	n := pgvalue.Coordinates{Rest: data}
+	x, y, radius := n.Next(), n.Next(), n.Next()
+	if err := n.Done(); err != nil {
 		return connect.Null(), err
 	}
 	st := a.Struct(d.schema)
@@ -173,12 +137,12 @@ type line struct {
 }
 
 func (d line) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n := numbers{rest: data}
+	n := pgvalue.Coordinates{Rest: data}
 	st := a.Struct(d.schema)
 	for i := range st.Values {
-		st.Values[i] = connect.Float64(n.next())
+		st.Values[i] = connect.Float64(n.Next())
 	}
-	if err := n.done(); err != nil {
+	if err := n.Done(); err != nil {
 		return connect.Null(), err
 	}
 	return connect.StructValue(st), nil
@@ -195,7 +159,7 @@ type shape struct {
 func corners(data []byte) int { return max((bytes.Count(data, []byte(","))+1)/2, 1) }
 
 func (d shape) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n := numbers{rest: data}
+	n := pgvalue.Coordinates{Rest: data}
 	var wkb []byte
 	switch d.kind {
 	case "box":
@@ -205,7 +169,7 @@ func (d shape) text(a *connect.Arena, data []byte) (connect.Value, error) {
 	default:
 		wkb = lineWKB(a, &n, corners(data))
 	}
-	if err := n.done(); err != nil {
+	if err := n.Done(); err != nil {
 		return connect.Null(), err
 	}
 	st := a.Struct(d.schema)
@@ -230,8 +194,8 @@ func (d shape) extensions(a *connect.Arena, data []byte) connect.Value {
 }
 
 // boxWKB is the ring of a box, from the first corner by way of the second's height.
-func boxWKB(a *connect.Arena, n *numbers) []byte {
-	x1, y1, x2, y2 := n.next(), n.next(), n.next(), n.next()
+func boxWKB(a *connect.Arena, n *pgvalue.Coordinates) []byte {
+	x1, y1, x2, y2 := n.Next(), n.Next(), n.Next(), n.Next()
 	out := appendWKBHead(a.Bytes(93)[:0], wkbPolygon)
 	out = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(out, 1), 5)
 	for _, p := range [...][2]float64{{x1, y1}, {x1, y2}, {x2, y2}, {x2, y1}, {x1, y1}} {
@@ -240,23 +204,23 @@ func boxWKB(a *connect.Arena, n *numbers) []byte {
 	return out
 }
 
-func lineWKB(a *connect.Arena, n *numbers, points int) []byte {
+func lineWKB(a *connect.Arena, n *pgvalue.Coordinates, points int) []byte {
 	out := appendWKBHead(a.Bytes(9 + 16*points)[:0], wkbLineString)
 	out = binary.LittleEndian.AppendUint32(out, uint32(points))
 	for range points {
-		x, y := n.next(), n.next()
+		x, y := n.Next(), n.Next()
 		out = appendWKBPoint(out, x, y)
 	}
 	return out
 }
 
 // polygonWKB closes the ring if its last point is not its first.
-func polygonWKB(a *connect.Arena, n *numbers, points int) []byte {
+func polygonWKB(a *connect.Arena, n *pgvalue.Coordinates, points int) []byte {
 	out := appendWKBHead(a.Bytes(13 + 16*(points+1))[:0], wkbPolygon)
 	out = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(out, 1), uint32(points))
 	ring := len(out)
 	for range points {
-		x, y := n.next(), n.next()
+		x, y := n.Next(), n.Next()
 		out = appendWKBPoint(out, x, y)
 	}
 	if points > 1 && !bytes.Equal(out[ring:ring+16], out[len(out)-16:]) {
@@ -264,4 +228,49 @@ func polygonWKB(a *connect.Arena, n *numbers, points int) []byte {
 		binary.LittleEndian.PutUint32(out[ring-4:], uint32(points+1))
 	}
 	return out
+}
+
+// postgisForm is the form of geometry and geography of PostGIS.
+func postgisForm(schema func() *connect.Builder) form {
+	return structForm(schema(), func(s *connect.Schema) decoder { return postgis{schema: s} })
+}
+
+// postgis decodes EWKB, which is hexadecimal in text format. The bytes are not changed; the SRID is
+// both in them and in a field of its own.
+type postgis struct{ schema *connect.Schema }
+
+const errEWKB = pgvalue.Malformed("must be EWKB in hexadecimal digits")
+
+// ewkbHasSRID is the flag in the type of an EWKB.
+const ewkbHasSRID = 0x20000000
+
+func (d postgis) text(a *connect.Arena, data []byte) (connect.Value, error) {
+	raw, ok := pgvalue.DecodeHex(a, data)
+	if !ok {
+		return connect.Null(), errEWKB
+	}
+	return d.value(a, raw)
+}
+
+func (d postgis) binary(a *connect.Arena, data []byte) (connect.Value, error) {
+	return d.value(a, a.Copy(data))
+}
+
+func (d postgis) value(a *connect.Arena, raw []byte) (connect.Value, error) {
+	if len(raw) < 5 || raw[0] > 1 {
+		return connect.Null(), errEWKB
+	}
+	order := binary.ByteOrder(binary.BigEndian)
+	if raw[0] == 1 {
+		order = binary.LittleEndian
+	}
+	st := a.Struct(d.schema)
+	st.Values[0] = connect.Bytes(raw)
+	if order.Uint32(raw[1:])&ewkbHasSRID != 0 {
+		if len(raw) < 9 {
+			return connect.Null(), errEWKB
+		}
+		st.Values[1] = connect.Int32(int32(order.Uint32(raw[5:])))
+	}
+	return connect.StructValue(st), nil
 }

@@ -3,9 +3,8 @@
 package types
 
 import (
-	"bytes"
-
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 	"github.com/connectd/connectd/internal/java/javamap"
 )
 
@@ -22,10 +21,8 @@ func (r resolver) hstore() form {
 // hstore reads "a"=>"1", "b"=>NULL.
 type hstore struct{ asMap bool }
 
-const errHstore = malformed(`must be an hstore as "key"=>"value"`)
-
 func (d hstore) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	entries, err := parseHstore(a, data)
+	entries, err := pgvalue.ParseHstore(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -39,46 +36,6 @@ func (d hstore) text(a *connect.Arena, data []byte) (connect.Value, error) {
 
 func (hstore) binary(*connect.Arena, []byte) (connect.Value, error) {
 	return connect.Null(), errNoBinary
-}
-
-func parseHstore(a *connect.Arena, data []byte) ([]connect.MapEntry, error) {
-	if len(data) == 0 {
-		return nil, nil
-	}
-	entries := a.Entries(bytes.Count(data, []byte("=>")))[:0]
-	for {
-		key, rest, err := hstoreWord(a, data)
-		if err != nil || !bytes.HasPrefix(rest, []byte("=>")) {
-			return nil, errHstore
-		}
-		value, rest, err := hstoreWord(a, rest[2:])
-		if err != nil || key.IsNull() {
-			return nil, errHstore
-		}
-		entries = append(entries, connect.MapEntry{Key: key, Value: value})
-		if len(rest) == 0 {
-			return entries, nil
-		}
-		if !bytes.HasPrefix(rest, []byte(", ")) {
-			return nil, errHstore
-		}
-		data = rest[2:]
-	}
-}
-
-// hstoreWord reads a quoted text or NULL.
-func hstoreWord(a *connect.Arena, data []byte) (connect.Value, []byte, error) {
-	if rest, ok := bytes.CutPrefix(data, []byte("NULL")); ok {
-		return connect.Null(), rest, nil
-	}
-	if len(data) == 0 || data[0] != '"' {
-		return connect.Null(), nil, errHstore
-	}
-	raw, rest, err := unquote(a, data)
-	if err != nil {
-		return connect.Null(), nil, err
-	}
-	return a.CopyString(raw), rest, nil
 }
 
 func hstoreJSON(a *connect.Arena, entries []connect.MapEntry) connect.Value {

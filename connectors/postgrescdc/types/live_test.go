@@ -116,9 +116,9 @@ func bothForms(t *testing.T, conn *pgx.Conn, cat *Catalog, m Modes, expr string)
 		if !p.HasBinary {
 			continue
 		}
-		binary, errBinary := p.Binary(&a, row[1])
-		if (err == nil) != (errBinary == nil) || !connect.Equal(text, binary) {
-			t.Fatalf("%s: text %s is %s, binary %x is %s", expr, row[0], shown(text, err), row[1], shown(binary, errBinary))
+		binary, binaryErr := p.Binary(&a, row[1])
+		if (err == nil) != (binaryErr == nil) || !connect.Equal(text, binary) {
+			t.Fatalf("%s: text %s is %s, binary %x is %s", expr, row[0], shown(text, err), row[1], shown(binary, binaryErr))
 		}
 	}
 }

@@ -3,10 +3,12 @@
 package types
 
 import (
+	"encoding/binary"
 	"math"
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 const variableScaleName = "io.debezium.data.VariableScaleDecimal"
@@ -49,64 +51,32 @@ func precisionScale(typmod int32) (precision, scale int) {
 	return precision, scale
 }
 
-// number is a parsed numeric in text format.
-type number struct {
-	negative        bool
-	whole, fraction []byte
-}
-
-// parseNumber parses "-12.50". NaN and infinities return errNoDecimal.
-func parseNumber(data []byte) (number, error) {
-	n := number{whole: data}
-	if len(data) > 0 && data[0] == '-' {
-		n.negative, n.whole = true, data[1:]
-	}
-	for i, c := range n.whole {
-		if c == '.' {
-			n.whole, n.fraction = n.whole[:i], n.whole[i+1:]
-			break
-		}
-		if c < '0' || c > '9' {
-			return n, notDigits(data)
-		}
-	}
-	for _, c := range n.fraction {
-		if c < '0' || c > '9' {
-			return n, errNotANumber
-		}
-	}
-	if len(n.whole)+len(n.fraction) == 0 {
-		return n, errNotANumber
-	}
-	return n, nil
-}
-
-func notDigits(data []byte) error {
-	switch string(data) {
-	case "NaN", "Infinity", "-Infinity":
+// noDecimal returns why a number that could not be parsed has no decimal.
+func noDecimal(err error) error {
+	if err == pgvalue.ErrNotFinite {
 		return errNoDecimal
 	}
-	return errNotANumber
+	return err
 }
 
 // decimal reads numeric with a scale.
 type decimal struct {
 	scale  int
-	source *decimals
+	source *pgvalue.Decimals
 }
 
-func newDecimal(scale int) decimal { return decimal{scale: scale, source: new(decimals)} }
+func newDecimal(scale int) decimal { return decimal{scale: scale, source: new(pgvalue.Decimals)} }
 
 func (d decimal) text(_ *connect.Arena, data []byte) (connect.Value, error) {
-	n, err := parseNumber(data)
+	n, err := pgvalue.ParseNumber(data)
 	if err != nil {
-		return connect.Null(), err
+		return connect.Null(), noDecimal(err)
 	}
-	return connect.DecimalValue(d.source.make(n, d.scale)), nil
+	return connect.DecimalValue(d.source.Make(n, d.scale)), nil
 }
 
 func (d decimal) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	text, err := numericText(a, data)
+	text, err := pgvalue.NumericText(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -117,21 +87,21 @@ func (d decimal) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 type variableScale struct{ schema *connect.Schema }
 
 func (d variableScale) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n, err := parseNumber(data)
+	n, err := pgvalue.ParseNumber(data)
 	if err != nil {
-		return connect.Null(), err
+		return connect.Null(), noDecimal(err)
 	}
-	for len(n.fraction) > 0 && n.fraction[len(n.fraction)-1] == '0' {
-		n.fraction = n.fraction[:len(n.fraction)-1]
+	for len(n.Fraction) > 0 && n.Fraction[len(n.Fraction)-1] == '0' {
+		n.Fraction = n.Fraction[:len(n.Fraction)-1]
 	}
 	st := a.Struct(d.schema)
-	st.Values[0] = connect.Int32(int32(len(n.fraction)))
-	st.Values[1] = connect.Bytes(n.unscaledBytes(a))
+	st.Values[0] = connect.Int32(int32(len(n.Fraction)))
+	st.Values[1] = connect.Bytes(n.UnscaledBytes(a))
 	return connect.StructValue(st), nil
 }
 
 func (d variableScale) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	text, err := numericText(a, data)
+	text, err := pgvalue.NumericText(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -142,9 +112,9 @@ func (d variableScale) binary(a *connect.Arena, data []byte) (connect.Value, err
 type numericDouble struct{}
 
 func (numericDouble) text(_ *connect.Arena, data []byte) (connect.Value, error) {
-	f, err := parseFloat(data, 64)
+	f, err := pgvalue.ParseFloat(data, 64)
 	if err != nil {
-		if _, err := parseNumber(data); err == nil {
+		if _, err := pgvalue.ParseNumber(data); err == nil {
 			return connect.Float64(math.Inf(sign(data))), nil // out of range, as in Java
 		}
 		return connect.Null(), err
@@ -153,7 +123,7 @@ func (numericDouble) text(_ *connect.Arena, data []byte) (connect.Value, error) 
 }
 
 func (d numericDouble) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	text, err := numericText(a, data)
+	text, err := pgvalue.NumericText(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -171,21 +141,21 @@ func sign(data []byte) int {
 type numericString struct{ scale int }
 
 func (d numericString) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	n, err := parseNumber(data)
-	if err == errNoDecimal {
+	n, err := pgvalue.ParseNumber(data)
+	if err == pgvalue.ErrNotFinite {
 		return specialName(data), nil
 	}
 	if err != nil {
 		return connect.Null(), err
 	}
-	if d.scale < 0 || len(n.fraction) == d.scale {
+	if d.scale < 0 || len(n.Fraction) == d.scale {
 		return a.CopyString(data), nil
 	}
-	return connect.String(newDecimal(d.scale).source.make(n, d.scale).String()), nil
+	return connect.String(newDecimal(d.scale).source.Make(n, d.scale).String()), nil
 }
 
 func (d numericString) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	text, err := numericText(a, data)
+	text, err := pgvalue.NumericText(a, data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -201,4 +171,57 @@ func specialName(data []byte) connect.Value {
 		return connect.String("NEGATIVE_INFINITY")
 	}
 	return connect.String("NAN")
+}
+
+// moneyDigits is the number of fraction digits under lc_monetary=C.
+const moneyDigits = 2
+
+// money returns the form of money according to decimal.handling.mode. As in Debezium, the schema
+// has no precision.
+func (r resolver) money() form {
+	switch r.modes.Decimal {
+	case "double":
+		return withoutDefaults(scalarForm(connect.TypeFloat64, money{as: numericDouble{}}, ""))
+	case "string":
+		return withoutDefaults(scalarForm(connect.TypeString, money{as: numericString{scale: -1}}, ""))
+	}
+	scale := r.modes.MoneyDigits
+	f := withoutDefaults(scalarForm(connect.TypeBytes, money{as: newDecimal(scale)}, ""))
+	f.begin = func() *connect.Builder { return connect.DecimalSchema(int32(scale)) }
+	return f
+}
+
+// money reads money as a number.
+type money struct{ as decoder }
+
+// text decodes -$92,233,720.08, the format of lc_monetary=C. Other locales are ambiguous: a comma
+// may separate thousands or the fraction.
+func (d money) text(a *connect.Arena, data []byte) (connect.Value, error) {
+	plain := a.Bytes(len(data))[:0]
+	for i, c := range data {
+		switch {
+		case c == '$' && i <= 1, c == ',':
+		case c == '-' && i == 0, c == '.', c >= '0' && c <= '9':
+			plain = append(plain, c)
+		default:
+			return connect.Null(), pgvalue.Malformed("must be money as -$1,234.56, the format of lc_monetary=C")
+		}
+	}
+	return d.as.text(a, plain)
+}
+
+// binary decodes the number of smallest units, which are hundredths under lc_monetary=C.
+func (d money) binary(a *connect.Arena, data []byte) (connect.Value, error) {
+	if len(data) != 8 {
+		return connect.Null(), pgvalue.ErrBinary
+	}
+	cents := int64(binary.BigEndian.Uint64(data))
+	u := uint64(cents)
+	plain := a.Bytes(24)[:0]
+	if cents < 0 {
+		u, plain = -u, append(plain, '-')
+	}
+	plain = append(strconv.AppendUint(plain, u/100, 10), '.')
+	plain = append(plain, byte(u%100/10)+'0', byte(u%10)+'0')
+	return d.as.text(a, plain)
 }

@@ -5,10 +5,9 @@ package types
 import (
 	"encoding/binary"
 	"math"
-	"strconv"
-	"unsafe"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // boolean reads t and f.
@@ -16,14 +15,14 @@ type boolean struct{}
 
 func (boolean) text(_ *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != 1 || data[0] != 't' && data[0] != 'f' {
-		return connect.Null(), malformed("must be t or f")
+		return connect.Null(), pgvalue.Malformed("must be t or f")
 	}
 	return connect.Bool(data[0] == 't'), nil
 }
 
 func (boolean) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != 1 {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	return connect.Bool(data[0] != 0), nil
 }
@@ -32,7 +31,7 @@ func (boolean) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
 type integer struct{ bits uint8 }
 
 func (d integer) text(_ *connect.Arena, data []byte) (connect.Value, error) {
-	n, err := parseInt(data)
+	n, err := pgvalue.ParseInt(data)
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -41,7 +40,7 @@ func (d integer) text(_ *connect.Arena, data []byte) (connect.Value, error) {
 
 func (d integer) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != int(d.bits/8) {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	switch d.bits {
 	case 16:
@@ -56,12 +55,12 @@ func (d integer) value(n int64) (connect.Value, error) {
 	switch d.bits {
 	case 16:
 		if int64(int16(n)) != n {
-			return connect.Null(), errIntRange
+			return connect.Null(), pgvalue.ErrIntRange
 		}
 		return connect.Int16(int16(n)), nil
 	case 32:
 		if int64(int32(n)) != n {
-			return connect.Null(), errIntRange
+			return connect.Null(), pgvalue.ErrIntRange
 		}
 		return connect.Int32(int32(n)), nil
 	}
@@ -72,59 +71,28 @@ func (d integer) value(n int64) (connect.Value, error) {
 type objectID struct{}
 
 func (objectID) text(_ *connect.Arena, data []byte) (connect.Value, error) {
-	n, err := parseInt(data)
+	n, err := pgvalue.ParseInt(data)
 	if err != nil {
 		return connect.Null(), err
 	}
 	if n < 0 || n > math.MaxUint32 {
-		return connect.Null(), errIntRange
+		return connect.Null(), pgvalue.ErrIntRange
 	}
 	return connect.Int64(n), nil
 }
 
 func (objectID) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != 4 {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	return connect.Int64(int64(binary.BigEndian.Uint32(data))), nil
-}
-
-// parseInt reads a decimal integer of 64 bits.
-func parseInt(data []byte) (int64, error) {
-	digits, negative := data, false
-	if len(digits) > 0 && digits[0] == '-' {
-		digits, negative = digits[1:], true
-	}
-	if len(digits) == 0 {
-		return 0, errNotANumber
-	}
-	if len(digits) > 19 {
-		return 0, errIntRange
-	}
-	u := uint64(0)
-	for _, c := range digits {
-		if c -= '0'; c > 9 {
-			return 0, errNotANumber
-		}
-		u = u*10 + uint64(c)
-	}
-	if negative {
-		if u > 1<<63 {
-			return 0, errIntRange
-		}
-		return int64(-u), nil
-	}
-	if u > math.MaxInt64 {
-		return 0, errIntRange
-	}
-	return int64(u), nil
 }
 
 // float reads float4 and float8.
 type float struct{ bits uint8 }
 
 func (d float) text(_ *connect.Arena, data []byte) (connect.Value, error) {
-	f, err := parseFloat(data, int(d.bits))
+	f, err := pgvalue.ParseFloat(data, int(d.bits))
 	if err != nil {
 		return connect.Null(), err
 	}
@@ -133,7 +101,7 @@ func (d float) text(_ *connect.Arena, data []byte) (connect.Value, error) {
 
 func (d float) binary(_ *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != int(d.bits/8) {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
 	if d.bits == 32 {
 		return connect.Float32(math.Float32frombits(binary.BigEndian.Uint32(data))), nil
@@ -146,28 +114,6 @@ func (d float) value(f float64) connect.Value {
 		return connect.Float32(float32(f))
 	}
 	return connect.Float64(f)
-}
-
-// parseFloat accepts only PostgreSQL's format of floats; strconv accepts more.
-func parseFloat(data []byte, bits int) (float64, error) {
-	switch string(data) {
-	case "NaN":
-		return math.NaN(), nil
-	case "Infinity":
-		return math.Inf(1), nil
-	case "-Infinity":
-		return math.Inf(-1), nil
-	}
-	for _, c := range data {
-		if (c < '0' || c > '9') && c != '-' && c != '.' && c != 'e' && c != '+' {
-			return 0, errNotANumber
-		}
-	}
-	f, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(data), len(data)), bits)
-	if err != nil {
-		return 0, errNotANumber
-	}
-	return f, nil
 }
 
 // plain reads a type whose text and binary forms are its value.
@@ -193,7 +139,7 @@ type jsonb struct{ plain }
 
 func (jsonb) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) == 0 || data[0] != 1 {
-		return connect.Null(), malformed("must be jsonb of version 1")
+		return connect.Null(), pgvalue.Malformed("must be jsonb of version 1")
 	}
 	return a.CopyString(data[1:]), nil
 }
@@ -201,52 +147,16 @@ func (jsonb) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 // uuid reads uuid, whose text is in lower case.
 type uuid struct{}
 
-const uuidLength = 36
-
 func (uuid) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	if len(data) != uuidLength {
-		return connect.Null(), errLength
-	}
-	for i, c := range data {
-		dash := i == 8 || i == 13 || i == 18 || i == 23
-		if dash != (c == '-') || !dash && hexValue(c) > 15 {
-			return connect.Null(), malformed("must be hexadecimal digits in groups of 8, 4, 4, 4 and 12")
-		}
+	if err := pgvalue.CheckUUID(data); err != nil {
+		return connect.Null(), err
 	}
 	return a.CopyString(data), nil
 }
 
 func (uuid) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	if len(data) != 16 {
-		return connect.Null(), errBinary
+		return connect.Null(), pgvalue.ErrBinary
 	}
-	return connect.StringOf(appendUUID(a.Bytes(uuidLength)[:0], data)), nil
+	return connect.StringOf(pgvalue.AppendUUID(a.Bytes(pgvalue.UUIDLength)[:0], data)), nil
 }
-
-func appendUUID(dst, data []byte) []byte {
-	for i, b := range data {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
-			dst = append(dst, '-')
-		}
-		dst = append(dst, hexDigits[b>>4], hexDigits[b&15])
-	}
-	return dst
-}
-
-const hexDigits = "0123456789abcdef"
-
-// hexValue is the value of a hexadecimal digit, more than 15 for anything else.
-func hexValue(c byte) byte { return hexValues[c] }
-
-var hexValues = func() (values [256]byte) {
-	for i := range values {
-		values[i] = 0xff
-	}
-	for i := range byte(16) {
-		values[hexDigits[i]] = i
-	}
-	for i := range byte(6) { // the server writes lower case, PostGIS upper case
-		values['A'+i] = 10 + i
-	}
-	return values
-}()

@@ -4,6 +4,7 @@ package types
 
 import (
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // structured returns the form of dates and times under time.precision.mode=structured: structs with
@@ -13,13 +14,13 @@ func (r resolver) structured(oid uint32, typmod int32) (form, bool) {
 	if digits := typmod & 0xffff; typmod >= 0 && digits < 6 {
 		precision = digits
 	}
-	at := func(read func([]byte) (moment, error), unpack func([]byte) (moment, error), zoned bool) func(*connect.Schema) decoder {
+	at := func(read func([]byte) (pgvalue.Moment, error), unpack func([]byte) (pgvalue.Moment, error), zoned bool) func(*connect.Schema) decoder {
 		return func(s *connect.Schema) decoder {
 			return structuredMoment{schema: s, read: read, unpack: unpack, zoned: zoned, precision: connect.Int32(precision)}
 		}
 	}
-	local := func(data []byte) (moment, error) { return parseMoment(data, false) }
-	zoned := func(data []byte) (moment, error) { return parseMoment(data, true) }
+	local := func(data []byte) (pgvalue.Moment, error) { return pgvalue.ParseTimestamp(data, false) }
+	zoned := func(data []byte) (pgvalue.Moment, error) { return pgvalue.ParseTimestamp(data, true) }
 	switch oid {
 	case oidDate:
 		return structForm(structure("StructuredDate", "year month day specialValue"), func(s *connect.Schema) decoder {
@@ -35,10 +36,10 @@ func (r resolver) structured(oid uint32, typmod int32) (form, bool) {
 		}), true
 	case oidTimestamp:
 		return structForm(structure("StructuredTimestamp", "year month day hour minute second nanos specialValue precision"),
-			at(local, binaryMoment, false)), true
+			at(local, pgvalue.BinaryTimestamp, false)), true
 	case oidTimestamptz:
 		return structForm(structure("StructuredZonedTimestamp", "year month day hour minute second nanos offsetSeconds zoneId specialValue precision"),
-			at(zoned, binaryMoment, true)), true
+			at(zoned, pgvalue.BinaryTimestamp, true)), true
 	case oidInterval:
 		return structForm(structure("StructuredDuration", "years months days hours minutes seconds nanos precision"), func(s *connect.Schema) decoder {
 			return structuredDuration{schema: s, precision: connect.Int32(precision)}
@@ -83,38 +84,38 @@ func special(sign int) connect.Value {
 
 // fillDate sets year, month and day.
 func fillDate(values []connect.Value, days int64) {
-	year, month, day := dateOf(days)
+	year, month, day := pgvalue.DateOf(days)
 	values[0], values[1], values[2] = connect.Int32(int32(year)), connect.Int8(int8(month)), connect.Int8(int8(day))
 }
 
 // fillClock sets hour, minute, second and nanoseconds.
 func fillClock(values []connect.Value, micros int64) {
-	seconds := micros / microsPerSecond
+	seconds := micros / pgvalue.MicrosPerSecond
 	values[0], values[1] = connect.Int8(int8(seconds/3600)), connect.Int8(int8(seconds/60%60))
-	values[2], values[3] = connect.Int8(int8(seconds%60)), connect.Int32(int32(micros%microsPerSecond*1000))
+	values[2], values[3] = connect.Int8(int8(seconds%60)), connect.Int32(int32(micros%pgvalue.MicrosPerSecond*1000))
 }
 
 type structuredDate struct{ schema *connect.Schema }
 
 func (d structuredDate) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	return d.value(a, data, parseDay)
+	return d.value(a, data, pgvalue.ParseDate)
 }
 
 func (d structuredDate) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	return d.value(a, data, binaryDay)
+	return d.value(a, data, pgvalue.BinaryDate)
 }
 
-func (d structuredDate) value(a *connect.Arena, data []byte, read func([]byte) (moment, error)) (connect.Value, error) {
+func (d structuredDate) value(a *connect.Arena, data []byte, read func([]byte) (pgvalue.Moment, error)) (connect.Value, error) {
 	m, err := read(data)
 	if err != nil {
 		return connect.Null(), err
 	}
 	st := a.Struct(d.schema)
-	if m.infinite != 0 {
-		st.Values[3] = special(m.infinite)
+	if m.Infinite != 0 {
+		st.Values[3] = special(m.Infinite)
 		return connect.StructValue(st), nil
 	}
-	fillDate(st.Values, m.day)
+	fillDate(st.Values, m.Day)
 	return connect.StructValue(st), nil
 }
 
@@ -124,13 +125,13 @@ type structuredTime struct {
 }
 
 func (d structuredTime) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	micros, err := wholeClock(data)
+	micros, err := pgvalue.ParseTime(data)
 	return d.value(a, micros, err)
 }
 
 func (d structuredTime) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	v, err := timeOfDay{unit: inMicros}.binary(a, data)
-	return d.value(a, v.Int(), err)
+	micros, err := pgvalue.BinaryTime(data)
+	return d.value(a, micros, err)
 }
 
 func (d structuredTime) value(a *connect.Arena, micros int64, err error) (connect.Value, error) {
@@ -149,29 +150,29 @@ type structuredZonedTime struct {
 }
 
 func (d structuredZonedTime) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	return d.value(a, data, parseClockWithZone)
+	return d.value(a, data, pgvalue.ParseZonedTime)
 }
 
 func (d structuredZonedTime) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	return d.value(a, data, binaryClockWithZone)
+	return d.value(a, data, pgvalue.BinaryZonedTime)
 }
 
 // value keeps the UTC offset, unlike all other modes.
-func (d structuredZonedTime) value(a *connect.Arena, data []byte, read func([]byte) (clockWithZone, error)) (connect.Value, error) {
+func (d structuredZonedTime) value(a *connect.Arena, data []byte, read func([]byte) (pgvalue.ZonedTime, error)) (connect.Value, error) {
 	c, err := read(data)
 	if err != nil {
 		return connect.Null(), err
 	}
 	st := a.Struct(d.schema)
-	fillClock(st.Values, c.micros)
-	st.Values[4], st.Values[5] = connect.Int32(int32(c.offset)), d.precision
+	fillClock(st.Values, c.Micros)
+	st.Values[4], st.Values[5] = connect.Int32(int32(c.Offset)), d.precision
 	return connect.StructValue(st), nil
 }
 
 // structuredMoment reads timestamp and timestamptz; the latter in UTC.
 type structuredMoment struct {
 	schema       *connect.Schema
-	read, unpack func([]byte) (moment, error)
+	read, unpack func([]byte) (pgvalue.Moment, error)
 	zoned        bool
 	precision    connect.Value
 }
@@ -186,19 +187,19 @@ func (d structuredMoment) binary(a *connect.Arena, data []byte) (connect.Value, 
 	return d.value(a, m, err)
 }
 
-func (d structuredMoment) value(a *connect.Arena, m moment, err error) (connect.Value, error) {
+func (d structuredMoment) value(a *connect.Arena, m pgvalue.Moment, err error) (connect.Value, error) {
 	if err != nil {
 		return connect.Null(), err
 	}
 	st := a.Struct(d.schema)
 	last := len(st.Values) - 1
 	st.Values[last] = d.precision
-	if m.infinite != 0 {
-		st.Values[last-1] = special(m.infinite)
+	if m.Infinite != 0 {
+		st.Values[last-1] = special(m.Infinite)
 		return connect.StructValue(st), nil
 	}
-	fillDate(st.Values, m.day)
-	fillClock(st.Values[3:], m.micros)
+	fillDate(st.Values, m.Day)
+	fillClock(st.Values[3:], m.Micros)
 	if d.zoned {
 		st.Values[7], st.Values[8] = connect.Int32(0), connect.String("Z")
 	}
@@ -211,29 +212,29 @@ type structuredDuration struct {
 }
 
 func (d structuredDuration) text(a *connect.Arena, data []byte) (connect.Value, error) {
-	v, err := parseInterval(data)
+	v, err := pgvalue.ParseInterval(data)
 	return d.value(a, v, err)
 }
 
 func (d structuredDuration) binary(a *connect.Arena, data []byte) (connect.Value, error) {
-	v, err := binaryInterval(data)
+	v, err := pgvalue.BinaryInterval(data)
 	return d.value(a, v, err)
 }
 
-func (d structuredDuration) value(a *connect.Arena, v interval, err error) (connect.Value, error) {
-	if err == nil && v.infinite != 0 {
+func (d structuredDuration) value(a *connect.Arena, v pgvalue.Interval, err error) (connect.Value, error) {
+	if err == nil && v.Infinite != 0 {
 		err = unfit("cannot be represented as StructuredDuration, which has no infinity")
 	}
 	if err != nil {
 		return connect.Null(), err
 	}
-	seconds := v.micros / microsPerSecond
+	seconds := v.Micros / pgvalue.MicrosPerSecond
 	st := a.Struct(d.schema)
-	for i, n := range [...]int64{v.months / 12, v.months % 12, v.days, seconds / 3600, seconds / 60 % 60} {
+	for i, n := range [...]int64{v.Months / 12, v.Months % 12, v.Days, seconds / 3600, seconds / 60 % 60} {
 		st.Values[i] = connect.Int32(int32(n))
 	}
 	st.Values[5] = connect.Int64(seconds % 60)
-	st.Values[6] = connect.Int32(int32(v.micros % microsPerSecond * 1000))
+	st.Values[6] = connect.Int32(int32(v.Micros % pgvalue.MicrosPerSecond * 1000))
 	st.Values[7] = d.precision
 	return connect.StructValue(st), nil
 }

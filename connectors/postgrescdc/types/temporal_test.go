@@ -138,18 +138,8 @@ func TestAnyMoment(t *testing.T) {
 			r.Fatalf("%s: %s, want %s", local, shown(v, err), want)
 		}
 		v, err = days.Text(&a, []byte(at.Format("2006-01-02")))
-		if want := javanum.FloorDiv(at.Unix(), secondsPerDay); err != nil || v.Int() != want {
+		if want := javanum.FloorDiv(at.Unix(), 86_400); err != nil || v.Int() != want {
 			r.Fatalf("%s: %s, want %d", at, shown(v, err), want)
 		}
 	})
-}
-
-// TestCalendar goes there and back over the server's whole range.
-func TestCalendar(t *testing.T) {
-	for day := int64(-2_440_588); day <= 2_145_042_905; day += 10_007 {
-		year, month, dayOfMonth := dateOf(day)
-		if month < 1 || month > 12 || dayOfMonth < 1 || dayOfMonth > daysIn(year, month) || daysFrom(year, month, dayOfMonth) != day {
-			t.Fatalf("day %d is %d-%d-%d", day, year, month, dayOfMonth)
-		}
-	}
 }

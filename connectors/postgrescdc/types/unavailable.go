@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 	"github.com/connectd/connectd/internal/java/javahash"
 )
 
@@ -54,7 +55,7 @@ func unavailableScalar(s *connect.Schema, placeholder []byte) (connect.Value, bo
 // placeholder where elements are numbers.
 func unavailableArray(elem *connect.Schema, f form, placeholder []byte) (connect.Value, bool) {
 	if elem.Name() == "io.debezium.data.Uuid" {
-		return connect.Array([]connect.Value{connect.StringOf(appendUUID(nil, javahash.NameUUID(placeholder)))}), true
+		return connect.Array([]connect.Value{connect.StringOf(pgvalue.AppendUUID(nil, javahash.NameUUID(placeholder)))}), true
 	}
 	if v, ok := unavailableScalar(elem, placeholder); ok {
 		return connect.Array([]connect.Value{v}), true
@@ -114,7 +115,7 @@ func zeroOf(s *connect.Schema) connect.Value {
 	case connect.KindTimestamp:
 		return connect.Timestamp(0)
 	case connect.KindDecimal:
-		return connect.DecimalValue(newDecimal(scaleOf(s)).source.make(number{}, scaleOf(s)))
+		return connect.DecimalValue(newDecimal(scaleOf(s)).source.Make(pgvalue.Number{}, scaleOf(s)))
 	case connect.KindStruct:
 		return zeroStruct(s)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 func decimalMod(precision, scale int32) int32 { return precision<<16 | scale&0x7ff + 4 }
@@ -55,10 +56,10 @@ func TestText(t *testing.T) {
 		{"interval too long in days", oidInterval, noMod, Modes{}, "2147483647 days", "unfit: " + errIntervalRange.Error()},
 		{"infinite interval", oidInterval, noMod, Modes{}, "-infinity", "-9223372036854775808"},
 		{"infinite interval as text", oidInterval, noMod, Modes{Interval: "string"}, "infinity", `"infinity"`},
-		{"interval in another style", oidInterval, noMod, Modes{}, "P1Y", "malformed: " + errInterval.Error()},
-		{"interval without unit", oidInterval, noMod, Modes{}, "1", "malformed: " + errInterval.Error()},
+		{"interval in another style", oidInterval, noMod, Modes{}, "P1Y", "malformed: " + pgvalue.ErrInterval.Error()},
+		{"interval without unit", oidInterval, noMod, Modes{}, "1", "malformed: " + pgvalue.ErrInterval.Error()},
 		{"hours beyond a day", oidInterval, noMod, Modes{}, "100:00:00", "360000000000"},
-		{"empty interval", oidInterval, noMod, Modes{}, "", "malformed: " + errInterval.Error()},
+		{"empty interval", oidInterval, noMod, Modes{}, "", "malformed: " + pgvalue.ErrInterval.Error()},
 		{"range of own type", oidTestRange, noMod, Modes{}, "[10:00:00,12:00:00)", `"[10:00:00,12:00:00)"`},
 		{"multirange", 4451, noMod, Modes{}, "{[1,3),[5,8)}", `"{[1,3),[5,8)}"`},
 		{"enum", oidTestEnum, noMod, Modes{}, "ok", `"ok"`},

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
 
 // vectorForm is the form of vector and halfvec of pgvector: an array of required floats.
@@ -32,8 +33,8 @@ func sparseVectorForm() form {
 }
 
 const (
-	errVector       = malformed("must be a vector as [1,2,3]")
-	errSparseVector = malformed("must be a sparse vector as {1:1.5,3:2}/5")
+	errVector       = pgvalue.Malformed("must be a vector as [1,2,3]")
+	errSparseVector = pgvalue.Malformed("must be a sparse vector as {1:1.5,3:2}/5")
 	errSparseIndex  = unfit("has an index or a dimension above 16 bits")
 )
 
@@ -51,7 +52,7 @@ func (d vector) text(a *connect.Arena, data []byte) (connect.Value, error) {
 	values := a.Values(bytes.Count(rest, []byte(",")) + 1)
 	for i := range values {
 		word, after, _ := bytes.Cut(rest, []byte(","))
-		f, err := parseFloat(word, int(d.elem.bits))
+		f, err := pgvalue.ParseFloat(word, int(d.elem.bits))
 		if err != nil {
 			return connect.Null(), err
 		}
@@ -99,7 +100,7 @@ func sparseEntries(a *connect.Arena, data []byte) ([]connect.MapEntry, error) {
 		if err != nil {
 			return nil, err
 		}
-		f, err := parseFloat(value, 64)
+		f, err := pgvalue.ParseFloat(value, 64)
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +110,7 @@ func sparseEntries(a *connect.Arena, data []byte) ([]connect.MapEntry, error) {
 }
 
 func shortIndex(data []byte) (connect.Value, error) {
-	n, err := parseInt(data)
+	n, err := pgvalue.ParseInt(data)
 	if err != nil {
 		return connect.Null(), err
 	}

@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package types
+package pgvalue
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math"
 	"strconv"
 
 	"github.com/connectd/connectd/internal/java/javanum"
 )
 
+// Lengths of time.
 const (
-	microsPerSecond = 1_000_000
-	microsPerDay    = 86_400 * microsPerSecond
-	secondsPerDay   = 86_400
+	MicrosPerSecond = 1_000_000
+	MicrosPerDay    = 86_400 * MicrosPerSecond
 	// daysTo2000 is 2000-01-01, the epoch of PostgreSQL's binary format.
 	daysTo2000 = 10_957
 )
 
-// moment is a point in time in the proleptic Gregorian calendar: days since 1970-01-01 and
-// microseconds of the day. infinite is +1 or -1 for infinity and -infinity.
-type moment struct {
-	day      int64
-	micros   int64
-	infinite int
+// Moment is a point in time in the proleptic Gregorian calendar: days since 1970-01-01 and
+// microseconds of the day. Infinite is +1 or -1 for infinity and -infinity.
+type Moment struct {
+	Day, Micros int64
+	Infinite    int
 }
 
 // daysFrom returns the days from 1970-01-01 to a date. Years are astronomical: year 0 is 1 BC.
@@ -36,8 +37,8 @@ func daysFrom(year, month, day int64) int64 {
 	return era*146_097 + yearOfEra*365 + yearOfEra/4 - yearOfEra/100 + dayOfYear - 719_468
 }
 
-// dateOf is the inverse of daysFrom.
-func dateOf(days int64) (year, month, day int64) {
+// DateOf returns the date of days since 1970-01-01. Year 0 is 1 BC.
+func DateOf(days int64) (year, month, day int64) {
 	days += 719_468
 	era := javanum.FloorDiv(days, 146_097)
 	dayOfEra := days - era*146_097
@@ -69,9 +70,9 @@ func daysIn(year, month int64) int64 {
 // maxYearDigits allows for PostgreSQL's last year, 5874897.
 const maxYearDigits = 7
 
-// parseDate parses YYYY-MM-DD at the beginning of data; the year may have more digits. bc is set
+// parseYearMonthDay parses YYYY-MM-DD at the beginning of data; the year may have more digits. bc is set
 // for years BC.
-func parseDate(data []byte, bc bool) (days int64, rest []byte, err error) {
+func parseYearMonthDay(data []byte, bc bool) (days int64, rest []byte, err error) {
 	n := 0
 	year := int64(0)
 	for n < len(data) && n < maxYearDigits && isDigit(data[n]) {
@@ -104,8 +105,8 @@ func parseClock(data []byte) (micros int64, rest []byte, err error) {
 		return 0, nil, errClock
 	}
 	fraction, rest, err := parseFraction(data[8:])
-	micros = (hour*3600+minute*60+second)*microsPerSecond + fraction
-	if err == nil && micros > microsPerDay {
+	micros = (hour*3600+minute*60+second)*MicrosPerSecond + fraction
+	if err == nil && micros > MicrosPerDay {
 		err = errClock
 	}
 	return micros, rest, err
@@ -116,7 +117,7 @@ func parseFraction(data []byte) (micros int64, rest []byte, err error) {
 	if len(data) == 0 || data[0] != '.' {
 		return 0, data, nil
 	}
-	n, unit := 1, int64(microsPerSecond)
+	n, unit := 1, int64(MicrosPerSecond)
 	for n < len(data) && isDigit(data[n]) {
 		if unit == 1 {
 			return 0, nil, errClock
@@ -158,51 +159,51 @@ func parseZone(data []byte) (seconds int64, rest []byte, err error) {
 
 // parseDatePart parses the date at the beginning of a text, which may be infinite or end with BC,
 // and returns the text in between.
-func parseDatePart(data []byte) (moment, []byte, error) {
+func parseDatePart(data []byte) (Moment, []byte, error) {
 	switch string(data) {
 	case "infinity":
-		return moment{infinite: 1}, nil, nil
+		return Moment{Infinite: 1}, nil, nil
 	case "-infinity":
-		return moment{infinite: -1}, nil, nil
+		return Moment{Infinite: -1}, nil, nil
 	}
 	data, bc := cutBC(data)
-	day, rest, err := parseDate(data, bc)
+	day, rest, err := parseYearMonthDay(data, bc)
 	if err != nil {
-		return moment{}, nil, err
+		return Moment{}, nil, err
 	}
-	return moment{day: day}, rest, nil
+	return Moment{Day: day}, rest, nil
 }
 
-// parseMoment parses a timestamp, with a UTC offset if zoned is set.
-func parseMoment(data []byte, zoned bool) (moment, error) {
+// ParseTimestamp parses a timestamp, with a UTC offset if zoned is set.
+func ParseTimestamp(data []byte, zoned bool) (Moment, error) {
 	m, rest, err := parseDatePart(data)
-	if err != nil || m.infinite != 0 {
+	if err != nil || m.Infinite != 0 {
 		return m, err
 	}
 	if len(rest) == 0 || rest[0] != ' ' {
-		return moment{}, errClock
+		return Moment{}, errClock
 	}
 	micros, rest, err := parseClock(rest[1:])
 	if err != nil {
-		return moment{}, err
+		return Moment{}, err
 	}
 	if zoned {
 		offset, after, err := parseZone(rest)
 		if err != nil {
-			return moment{}, err
+			return Moment{}, err
 		}
-		rest, micros = after, micros-offset*microsPerSecond
+		rest, micros = after, micros-offset*MicrosPerSecond
 	}
 	if len(rest) != 0 {
-		return moment{}, errTrailing
+		return Moment{}, ErrTrailing
 	}
-	return normal(m.day, micros), nil
+	return normal(m.Day, micros), nil
 }
 
 // normal carries microseconds outside of the day over to the date.
-func normal(day, micros int64) moment {
-	days := javanum.FloorDiv(micros, microsPerDay)
-	return moment{day: day + days, micros: micros - days*microsPerDay}
+func normal(day, micros int64) Moment {
+	days := javanum.FloorDiv(micros, MicrosPerDay)
+	return Moment{Day: day + days, Micros: micros - days*MicrosPerDay}
 }
 
 func cutBC(data []byte) ([]byte, bool) { return bytes.CutSuffix(data, []byte(" BC")) }
@@ -216,9 +217,9 @@ func twoDigits(data []byte) (int64, bool) {
 	return int64(data[0]-'0')*10 + int64(data[1]-'0'), true
 }
 
-// appendDate appends an ISO 8601 date, with a sign for years after 9999 and before 0.
-func appendDate(dst []byte, days int64) []byte {
-	year, month, day := dateOf(days)
+// AppendDate appends an ISO 8601 date, with a sign for years after 9999 and before 0.
+func AppendDate(dst []byte, days int64) []byte {
+	year, month, day := DateOf(days)
 	if year > 9999 {
 		dst = append(dst, '+')
 	} else if year < 0 {
@@ -233,16 +234,17 @@ func appendDate(dst []byte, days int64) []byte {
 	return appendTwo(append(dst, '-'), day)
 }
 
-// appendClock appends a time of day with this many fraction digits; -1 omits trailing zeros.
-func appendClock(dst []byte, micros int64, digits int) []byte {
-	seconds, fraction := micros/microsPerSecond, micros%microsPerSecond
+// AppendClock appends a time of day with this many fraction digits; -1 omits trailing zeros.
+func AppendClock(dst []byte, micros int64, digits int) []byte {
+	seconds, fraction := micros/MicrosPerSecond, micros%MicrosPerSecond
 	dst = appendTwo(dst, seconds/3600)
 	dst = appendTwo(append(dst, ':'), seconds/60%60)
 	dst = appendTwo(append(dst, ':'), seconds%60)
-	return appendFraction(dst, fraction, digits)
+	return AppendFraction(dst, fraction, digits)
 }
 
-func appendFraction(dst []byte, fraction int64, digits int) []byte {
+// AppendFraction appends microseconds as the fraction of a second, with digits as for AppendClock.
+func AppendFraction(dst []byte, fraction int64, digits int) []byte {
 	if digits == 0 || digits < 0 && fraction == 0 {
 		return dst
 	}
@@ -261,3 +263,101 @@ func appendFraction(dst []byte, fraction int64, digits int) []byte {
 func appendTwo(dst []byte, n int64) []byte {
 	return append(dst, byte(n/10)+'0', byte(n%10)+'0')
 }
+
+// ParseDate parses a date.
+func ParseDate(data []byte) (Moment, error) {
+	m, rest, err := parseDatePart(data)
+	if err != nil || m.Infinite != 0 {
+		return m, err
+	}
+	if len(rest) != 0 {
+		return Moment{}, ErrTrailing
+	}
+	if m.Day > math.MaxInt32 || m.Day < math.MinInt32 {
+		return Moment{}, errDate
+	}
+	return m, nil
+}
+
+// BinaryDate reads days since 2000-01-01.
+func BinaryDate(data []byte) (Moment, error) {
+	if len(data) != 4 {
+		return Moment{}, ErrBinary
+	}
+	switch days := int32(binary.BigEndian.Uint32(data)); days {
+	case math.MaxInt32:
+		return Moment{Infinite: 1}, nil
+	case math.MinInt32:
+		return Moment{Infinite: -1}, nil
+	default:
+		day := int64(days) + daysTo2000
+		if day > math.MaxInt32 {
+			return Moment{}, ErrBinary
+		}
+		return Moment{Day: day}, nil
+	}
+}
+
+// BinaryTimestamp reads microseconds since 2000-01-01.
+func BinaryTimestamp(data []byte) (Moment, error) {
+	if len(data) != 8 {
+		return Moment{}, ErrBinary
+	}
+	switch n := int64(binary.BigEndian.Uint64(data)); n {
+	case math.MaxInt64:
+		return Moment{Infinite: 1}, nil
+	case math.MinInt64:
+		return Moment{Infinite: -1}, nil
+	default:
+		return normal(daysTo2000, n), nil
+	}
+}
+
+// ParseTime parses a time as microseconds of the day.
+func ParseTime(data []byte) (int64, error) {
+	micros, rest, err := parseClock(data)
+	if err == nil && len(rest) != 0 {
+		err = ErrTrailing
+	}
+	return micros, err
+}
+
+// BinaryTime reads a time as microseconds of the day.
+func BinaryTime(data []byte) (int64, error) {
+	if len(data) != 8 {
+		return 0, ErrBinary
+	}
+	micros := int64(binary.BigEndian.Uint64(data))
+	if micros < 0 || micros > MicrosPerDay {
+		return 0, errClock
+	}
+	return micros, nil
+}
+
+// ZonedTime is a time of day and its offset in seconds east of UTC.
+type ZonedTime struct{ Micros, Offset int64 }
+
+// ParseZonedTime parses a timetz.
+func ParseZonedTime(data []byte) (ZonedTime, error) {
+	micros, rest, err := parseClock(data)
+	if err != nil {
+		return ZonedTime{}, err
+	}
+	offset, rest, err := parseZone(rest)
+	if err == nil && len(rest) != 0 {
+		err = ErrTrailing
+	}
+	return ZonedTime{Micros: micros, Offset: offset}, err
+}
+
+// BinaryZonedTime reads microseconds, and seconds west of UTC.
+func BinaryZonedTime(data []byte) (ZonedTime, error) {
+	if len(data) != 12 {
+		return ZonedTime{}, ErrBinary
+	}
+	micros, err := BinaryTime(data[:8])
+	return ZonedTime{Micros: micros, Offset: -int64(int32(binary.BigEndian.Uint32(data[8:])))}, err
+}
+
+// UTC returns the microseconds of the day in UTC.
+func (c ZonedTime) UTC() int64 { return normal(0, c.Micros-c.Offset*MicrosPerSecond).Micros }

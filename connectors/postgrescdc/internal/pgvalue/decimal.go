@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package types
+package pgvalue
 
 import (
 	"math/big"
@@ -51,12 +51,12 @@ func (w wide) appendZeros(n int) wide {
 }
 
 // wide returns the digits of n with its fraction padded to scale. ok is false if they do not fit.
-func (n number) wide(scale int) (wide, bool) {
+func (n Number) wide(scale int) (wide, bool) {
 	whole := trimLeadingZeros(n.whole)
-	if len(n.fraction) > scale || len(whole)+scale > maxWideDigits {
+	if len(n.Fraction) > scale || len(whole)+scale > maxWideDigits {
 		return wide{}, false
 	}
-	return wide{}.appendDigits(whole).appendDigits(n.fraction).appendZeros(scale - len(n.fraction)), true
+	return wide{}.appendDigits(whole).appendDigits(n.Fraction).appendZeros(scale - len(n.Fraction)), true
 }
 
 func trimLeadingZeros(digits []byte) []byte {
@@ -71,11 +71,11 @@ const bitsOfADigit = 4
 
 // big returns the unscaled value of n. Digits beyond the scale are rounded half away from zero, as
 // PostgreSQL does.
-func (n number) big(scale int) *big.Int {
+func (n Number) big(scale int) *big.Int {
 	digits := make([]byte, 0, len(n.whole)+scale+1)
 	digits = append(digits, n.whole...)
-	digits = append(digits, n.fraction[:min(scale, len(n.fraction))]...)
-	for range scale - len(n.fraction) {
+	digits = append(digits, n.Fraction[:min(scale, len(n.Fraction))]...)
+	for range scale - len(n.Fraction) {
 		digits = append(digits, '0')
 	}
 	// SetString would otherwise reallocate every few words, which adds up to hundreds of times the
@@ -84,7 +84,7 @@ func (n number) big(scale int) *big.Int {
 	if len(digits) > 0 {
 		u.SetString(string(digits), 10)
 	}
-	if len(n.fraction) > scale && n.fraction[scale] >= '5' {
+	if len(n.Fraction) > scale && n.Fraction[scale] >= '5' {
 		u.Add(u, big.NewInt(1))
 	}
 	if n.negative {
@@ -93,9 +93,9 @@ func (n number) big(scale int) *big.Int {
 	return u
 }
 
-// unscaledBytes returns the digits of n as the shortest two's complement.
-func (n number) unscaledBytes(a *connect.Arena) []byte {
-	scale := len(n.fraction)
+// UnscaledBytes returns the digits of n as the shortest two's complement.
+func (n Number) UnscaledBytes(a *connect.Arena) []byte {
+	scale := len(n.Fraction)
 	w, ok := n.wide(scale)
 	if !ok {
 		return (&connect.Decimal{Unscaled: n.big(scale)}).UnscaledBytes()
@@ -116,12 +116,14 @@ func (n number) unscaledBytes(a *connect.Arena) []byte {
 	return out
 }
 
-// decimals allocates decimals in chunks. An arena cannot hold them, since they contain pointers,
+// Decimals allocates decimals in chunks. An arena cannot hold them, since they contain pointers,
 // and three allocations per value would dominate the cost of a row. It is safe for concurrent use.
-type decimals struct{ chunk atomic.Pointer[decimalChunk] }
+type Decimals struct{ chunk atomic.Pointer[decimalChunk] }
+
+// DecimalsPerChunk is how many decimals share one allocation.
+const DecimalsPerChunk = 64
 
 const (
-	chunkSize    = 64
 	wordsEach    = 128 / bits.UintSize
 	bitsOfAWord  = bits.UintSize
 	lowWordsMask = 1<<bitsOfAWord - 1
@@ -129,13 +131,13 @@ const (
 
 type decimalChunk struct {
 	used     atomic.Int32
-	decimals [chunkSize]connect.Decimal
-	ints     [chunkSize]big.Int
-	words    [chunkSize * wordsEach]big.Word
+	decimals [DecimalsPerChunk]connect.Decimal
+	ints     [DecimalsPerChunk]big.Int
+	words    [DecimalsPerChunk * wordsEach]big.Word
 }
 
-// make returns n as a decimal of this scale.
-func (s *decimals) make(n number, scale int) *connect.Decimal {
+// Make returns n as a decimal of this scale.
+func (s *Decimals) Make(n Number, scale int) *connect.Decimal {
 	w, ok := n.wide(scale)
 	if !ok {
 		return &connect.Decimal{Unscaled: n.big(scale), Scale: int32(scale)}
@@ -158,11 +160,11 @@ func (s *decimals) make(n number, scale int) *connect.Decimal {
 }
 
 // take reserves a free slot.
-func (s *decimals) take() (*decimalChunk, int) {
+func (s *Decimals) take() (*decimalChunk, int) {
 	for {
 		c := s.chunk.Load()
 		if c != nil {
-			if i := c.used.Add(1); i <= chunkSize {
+			if i := c.used.Add(1); i <= DecimalsPerChunk {
 				return c, int(i - 1)
 			}
 		}
