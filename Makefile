@@ -18,7 +18,12 @@ export RAPID_SEED  ?= 1
 
 # Many tests wait for a broker or a database, hence more of them at once than there are cores. No result comes from the
 # cache: go test does not know that a test depends on the daemon that it builds.
-TEST := $(GO) test -count=1 -vet=off -timeout 40m -p 3 -parallel 4
+GO_TEST := $(GO) test -count=1 -vet=off -timeout 40m
+TEST    := $(GO_TEST) -p 3 -parallel 4
+# The tests of whole daemons, in test/, the longest area first. Two areas run at once with two tests each: more than
+# four tests would starve the daemons on two cores.
+AREAS        := cdc streams faults group cli sinks rest mirror formats
+TEST_DAEMONS := $(GO_TEST) -p 2 -parallel 2
 # Tests that need more than Go, or that are not deterministic, have a build tag and a target of their own.
 TAGS := browser,clients,cluster,extensions,kerberos,long,referee
 
@@ -32,7 +37,9 @@ KAFKA_PACKAGES := ./internal/kafka ./internal/engine/topics ./connectors/kafka
 KAFKA_TESTS    := TestCDCOrdersAsAvro TestRunningSumContinuesAfterStop TestTopicToTopicPreservesRecords \
                   TestPauseResumeStopDeleteSurviveRestarts TestSinkErrorsGoToDeadLetterQueue TestJoinAfterRepartition \
                   TestWorkersTakeOver TestJavaClientSurvivesBrokerRestart
-only = -run '^($(subst $() ,|,$(strip $(1))))$$'
+# The arguments of go test that select these tests, with the packages that have them.
+only = -run '^($(subst $() ,|,$(strip $(1))))$$' \
+       $(sort $(dir $(shell grep -rlw --include='*_test.go' $(patsubst %,-e 'func %',$(1)) ./test ./connectors)))
 
 # A pipe fails with its first command.
 SHELL       := bash
@@ -49,12 +56,24 @@ demo: build ## capture a table, evolve its schema, route an error, survive kill 
 	@$(GO) build -o $(BUILD)/demo ./config/demo $(QUIET)
 	@exec $(BUILD)/demo $(if $(filter-out 0,$(KEEP)),-keep) $(BUILD)/connectd
 
-# The two longest packages start first, and go test prints the results in that order.
-test: postgres ## all tests that need only Go and PostgreSQL, which is downloaded if it is not installed
-	@echo "The tests of whole workers come first. Their result takes a few minutes."
-	$(TEST) ./test ./connectors/postgrescdc ./...
-	cd examples && $(TEST) ./...
+test: postgres ## all tests that need only Go and PostgreSQL, which it downloads if need be (AREA=cdc for test/cdc)
+ifdef AREA
+	$(GO_TEST) -p 1 -parallel 4 $(AREA:%=./test/%)
+else
+	@echo "This takes a few minutes."
+	@$(GO) build ./... $(QUIET)
+	@$(MAKE) --no-print-directory --keep-going -j 2 test-daemons test-packages
 	@echo "Passed. Other suites: make test-race, test-browser, test-clients, test-kafka and test-long."
+endif
+
+# The two halves of make test. Each starts with its longest package.
+.PHONY: test-daemons test-packages
+test-daemons:
+	$(TEST_DAEMONS) $(AREAS:%=./test/%)
+
+test-packages:
+	$(GO_TEST) -p 2 -parallel 4 ./connectors/postgrescdc $$($(GO) list ./... | grep -v $(AREAS:%=-e '/test/%$$'))
+	cd examples && $(GO_TEST) -p 2 -parallel 4 ./...
 
 build: ## build the static binary build/connectd
 	@echo "Building $(BUILD)/connectd. The first time, Go downloads and compiles for a few minutes."
@@ -78,7 +97,7 @@ lint: ## gofmt, go vet, and staticcheck with the checks of staticcheck.conf
 test-race: postgres ## the concurrent packages and some whole daemons, with the race detector (needs a C compiler)
 	@./test/needs.sh cc
 	CGO_ENABLED=1 $(TEST) -race $(RACE_PACKAGES)
-	CGO_ENABLED=1 $(TEST) -race $(call only,$(RACE_TESTS)) ./test ./connectors/postgrescdc
+	CGO_ENABLED=1 $(TEST_DAEMONS) -race $(call only,$(RACE_TESTS))
 
 test-browser: ## the page in a browser (needs Chromium)
 	@./test/needs.sh chromium
@@ -97,7 +116,7 @@ test-kafka: postgres ## a short suite on Apache Kafka, which it installs and sta
 .PHONY: on-kafka
 on-kafka:
 	$(TEST) $(KAFKA_PACKAGES)
-	$(TEST) -tags clients,cluster $(call only,$(KAFKA_TESTS)) ./test ./test/clients
+	$(TEST_DAEMONS) -tags clients,cluster $(call only,$(KAFKA_TESTS))
 
 test-long: ## random kills, partitions, other versions, Debezium, fuzzing: hours (AREA=cdc for one, AREA=list)
 	@KAFKA=$(KAFKA) ./test/long.sh $(AREA)

@@ -25,33 +25,32 @@ export RAPID_SEED="$CONNECTD_SEED"
 kills="${KILLS:-20}" kafka="${KAFKA:-127.0.0.1:29092}"
 go_test=(go test -count=1 -vet=off -timeout 12h -parallel 4)
 
-# The tests of the whole daemon, by their names. Those that no pattern matches belong to core.
-cdc='CDC|Capture'
-streams='Stream|Window|Join|Cart|State|Repartition'
-group='Group|Worker|Rolling|Rebalance'
+# The tests of the whole daemon, by directory. Several run with -p 1, so that no more than four tests run at once.
+core=(./test/{faults,sinks,mirror,formats,rest,cli})
+daemons=(./test/{cdc,streams,group} "${core[@]}")
 
 killing() { CONNECTD_KILLS="$kills" "${go_test[@]}" -tags long "$@"; }
 
 area_core() {
-  killing -skip "$cdc|$streams|$group" ./test
+  killing -p 1 "${core[@]}"
   killing ./connect ./internal/broker/... ./internal/engine/... ./internal/kafka ./internal/format/... ./connectors/kafka
 }
 
 area_cdc() {
-  killing -run "$cdc" ./test
+  killing ./test/cdc
   killing ./connectors/postgrescdc/...
 }
 
-area_streams() { killing -run "$streams" -skip "$cdc" ./test; }
+area_streams() { killing ./test/streams; }
 
-area_group() { killing -run "$group" -skip "$cdc|$streams" ./test; }
+area_group() { killing ./test/group; }
 
 area_postgres() {
   local major failed=""
   for major in ${POSTGRES:-13 14 15 16 17 18 19}; do
     export CONNECTD_TEST_POSTGRES_VERSION="$major"
     go run ./internal/postgres/pgtest/which
-    "${go_test[@]}" ./connectors/postgrescdc/... && "${go_test[@]}" -tags long -run "$cdc" ./test || failed="$failed $major"
+    "${go_test[@]}" ./connectors/postgrescdc/... && "${go_test[@]}" -tags long ./test/cdc || failed="$failed $major"
   done
   [ -z "$failed" ] || { echo "Failed on PostgreSQL$failed" >&2; return 1; }
 }
@@ -68,7 +67,7 @@ area_kafka() {
   test/clients/install.sh
   CONNECTD_KILLS="${KILLS:-4}" test/peers/with-kafka.sh "$kafka" "${go_test[@]}" -tags browser,clients,cluster,long -p 1 \
     ./internal/kafka/... ./internal/engine/runtime/... ./internal/engine/topics/... ./internal/engine/worker/... \
-    ./connectors/kafka/... ./test ./test/clients ./test/ui
+    ./connectors/kafka/... "${daemons[@]}" ./test/clients ./test/ui
 }
 
 area_old-kafka() {
@@ -91,7 +90,7 @@ area_referee() {
 
 area_race() {
   test/needs.sh cc
-  CGO_ENABLED=1 "${go_test[@]}" -race -tags long ./...
+  CGO_ENABLED=1 "${go_test[@]}" -race -tags long -p 2 -parallel 2 ./...
 }
 
 area_fuzz() { test/fuzz.sh "${FUZZTIME:-15s}" "${FUZZTARGETS:-.}"; }

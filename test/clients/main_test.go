@@ -12,7 +12,4 @@ import (
 	"github.com/connectd/connectd/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	m.Run()
-	harness.Clean()
-}
+func TestMain(m *testing.M) { harness.Main(m) }

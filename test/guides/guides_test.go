@@ -25,8 +25,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	m.Run()
-	harness.Clean()
+	harness.Main(m)
 }
 
 // TestPages follows each page with a worker and a database of its own, and all pages in a row with the same ones.

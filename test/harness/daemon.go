@@ -312,3 +312,31 @@ func Tenant(t testing.TB, host, worker *Daemon) *Daemon {
 
 // Group returns group.id.
 func (d *Daemon) Group() string { return d.properties()["group.id"] }
+
+// StartHost starts a daemon without connectors. The other daemons of the test use its cluster.
+func StartHost(t *testing.T) (host *Daemon, broker string) {
+	t.Helper()
+	host = Start(t, Settings{})
+	return host, host.Kafka
+}
+
+// OwnBroker are the settings of a worker with the embedded broker, also if other tests use a Kafka cluster.
+func OwnBroker() Settings {
+	return Settings{Properties: map[string]string{"bootstrap.servers": "", "embedded.broker.listener": "127.0.0.1:0"}}
+}
+
+// Workers prepares the workers of a group on a cluster.
+func Workers(t *testing.T, broker string, n int) []*Daemon {
+	t.Helper()
+	var out []*Daemon
+	for range n {
+		d := New(t, Settings{Properties: map[string]string{"bootstrap.servers": broker, "session.timeout.ms": "4000", "heartbeat.interval.ms": "100"}})
+		out = append(out, d)
+		for key, topic := range map[string]string{
+			"group.id": "group", "config.storage.topic": "configs", "offset.storage.topic": "offsets", "status.storage.topic": "status", "embedded.registry.topic": "schemas",
+		} {
+			d.Set(key, out[0].Name(topic))
+		}
+	}
+	return out
+}

@@ -4,14 +4,20 @@ package harness
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/connectd/connectd/internal/postgres/pgtest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // Postgres is a database from which changes are captured. Its methods must be called from the
@@ -179,3 +185,84 @@ func (p *Postgres) Try(ctx context.Context) (*pgx.Conn, error) {
 	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
 	return pgx.ConnectConfig(ctx, config)
 }
+
+// CommittedEnd returns the LSN up to which the committed offset of a connector covers all
+// transactions completely. It is 0 until the initial snapshot is complete.
+func (d *Daemon) CommittedEnd(connector string) (pglogrepl.LSN, error) {
+	status, answer, err := d.Call("GET", "/connectors/"+connector+"/offsets", nil)
+	if err != nil || status != 200 {
+		return 0, fmt.Errorf("offsets of %s: status %d, %v: %s", connector, status, err, answer)
+	}
+	var o struct {
+		Offsets []struct {
+			Offset struct {
+				End       int64 `json:"connectd_end"`
+				Snapshot  string
+				Completed bool `json:"snapshot_completed"`
+			} `json:"offset"`
+		} `json:"offsets"`
+	}
+	if err := json.Unmarshal([]byte(answer), &o); err != nil {
+		return 0, err
+	}
+	if len(o.Offsets) == 0 {
+		return 0, nil
+	}
+	at := &o.Offsets[0].Offset
+	if at.Snapshot != "" && !at.Completed {
+		return 0, nil
+	}
+	return pglogrepl.LSN(at.End), nil
+}
+
+// WaitCaptured waits until everything that is committed now has been captured and is visible in all
+// topics. A Kafka broker completes a transaction partition by partition, so an offset can become
+// visible before the records that it belongs to.
+func (d *Daemon) WaitCaptured(pg *Postgres, connector string) {
+	t := d.t
+	t.Helper()
+	at, failed := pg.LSN(), failure{}
+	for end := pglogrepl.LSN(0); end < at; {
+		from := end // as long as the offset advances, there is no time limit
+		d.Eventually(fmt.Sprintf("%s has captured everything before %s", connector, at), func() error {
+			var err error
+			if end, err = d.CommittedEnd(connector); err == nil && end < at && end <= from {
+				err = fmt.Errorf("captured up to %s", end)
+				failed.check(t, d, connector)
+			}
+			return err
+		})
+	}
+	id := d.Group() + "-" + connector + "-0"
+	d.Eventually("the transaction is complete in all partitions", func() error {
+		state, err := TransactionState(d.Kafka, id)
+		if errors.Is(err, kerr.TransactionalIDNotFound) {
+			return nil // delivery=at-least-once
+		}
+		if err == nil && strings.HasPrefix(state, "Prepare") {
+			err = fmt.Errorf("transaction of %s is in state %s", id, state)
+		}
+		return err
+	})
+}
+
+// failure tracks how long a task has been failing.
+type failure struct{ since time.Time }
+
+// check fails the test if the task does not recover.
+func (f *failure) check(t testing.TB, d *Daemon, connector string) {
+	t.Helper()
+	s, err := d.Status(connector)
+	switch {
+	case err != nil || len(s.Tasks) != 1 || s.Tasks[0].State != "FAILED":
+		f.since = time.Time{}
+	case f.since.IsZero():
+		f.since = time.Now()
+	case time.Since(f.since) > failurePatience:
+		t.Fatalf("the task failed: %s", s.Tasks[0].Trace)
+	}
+}
+
+// failurePatience is much longer than the delays before the first restarts of a task. It is shorter than the
+// wait for records, so that a test ends with the reason of the failure.
+const failurePatience = testkit.Patience / 2

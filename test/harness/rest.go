@@ -3,9 +3,12 @@
 package harness
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"time"
 
 	"github.com/connectd/connectd/daemon/process"
@@ -115,3 +118,45 @@ func (d *Daemon) WaitTasks(name string, n int, state string) Status {
 	})
 	return s
 }
+
+// WaitState waits until a connector is in this state.
+func (d *Daemon) WaitState(name, state string) {
+	d.Eventually(name+" is "+state, func() error {
+		s, err := d.Status(name)
+		if err == nil && s.Connector.State != state {
+			err = fmt.Errorf("it is %s", s.Connector.State)
+		}
+		return err
+	})
+}
+
+// CallRegistry sends a request to the daemon's schema registry.
+func (d *Daemon) CallRegistry(method, path string, body any) (int, string) {
+	t := d.t
+	t.Helper()
+	text, err := json.Marshal(body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req, err := http.NewRequestWithContext(t.Context(), method, d.Registry+path, bytes.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, string(answer)
+}
+
+// StringConverter is the class of the converter for text.
+const StringConverter = "org.apache.kafka.connect.storage.StringConverter"
+
+// AvroConverter is the class of the converter for Avro.
+const AvroConverter = "io.confluent.connect.avro.AvroConverter"

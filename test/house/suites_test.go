@@ -31,13 +31,35 @@ func TestWorkflowsRunTheSuites(t *testing.T) {
 	for _, c := range []struct{ file, calls string }{
 		{".github/workflows/ci.yml", `(?m)^ +- run: .*\.ci/run$`},
 		{".ci/run", `(?m)^steps=\(lint demo test test-race test-browser test-clients test-kafka\)$`},
-		{"Makefile", `(?m)^test:.*\n\t@echo .*\n\t\$\(TEST\) .* \./\.\.\.\n\tcd examples && \$\(TEST\) \./\.\.\.$`},
+		{"Makefile", `(?m)^test:.*\n(.+\n)*\t@\$\(MAKE\) .* test-daemons test-packages$`},
+		{"Makefile", `(?m)^test-daemons:\n\t\$\(TEST_DAEMONS\) \$\(AREAS:%=\./test/%\)$`},
+		{"Makefile", `(?m)^test-packages:\n\t\$\(GO_TEST\) .* list \./\.\.\. .*\n\tcd examples && \$\(GO_TEST\) .*\./\.\.\.$`},
 		{".github/workflows/long.yml", `(?m)^  schedule:$`},
 		{".github/workflows/long.yml", `area: \[` + strings.Join(areas, ", ") + `\]`},
 		{"test/long.sh", `areas="\\\n` + strings.Join(areas, ` .*\n`) + ` .*"\n`},
 	} {
 		if !regexp.MustCompile(c.calls).MatchString(read(t, c.file)) {
 			t.Errorf("%s has no line %s", c.file, c.calls)
+		}
+	}
+}
+
+// TestEveryAreaIsListed finds the packages that start daemons. One that the Makefile does not list would run with the
+// unit tests and add to the load, and test/long.sh would never run its long tests.
+func TestEveryAreaIsListed(t *testing.T) {
+	lists := map[string]string{
+		"Makefile":     regexp.MustCompile(`(?m)^AREAS .*`).FindString(read(t, "Makefile")),
+		"test/long.sh": regexp.MustCompile(`(?m)^core=.*\ndaemons=.*`).FindString(read(t, "test/long.sh")),
+	}
+	for _, s := range sources(t) {
+		area, ok := strings.CutPrefix(s.dir(), "test/")
+		if !ok || !strings.Contains(s.text, "{ harness.Main"+"(m) }") || buildConstraint.MatchString(s.text) {
+			continue
+		}
+		for file, list := range lists {
+			if !regexp.MustCompile(`\b` + area + `\b`).MatchString(list) {
+				t.Errorf("%s does not list the area %s", file, area)
+			}
 		}
 	}
 }

@@ -44,4 +44,4 @@ until curl --silent --fail "$worker/connectors" > /dev/null; do
   sleep 0.5
 done
 cd "$here/../.."
-CONNECTD_RECORD_MIRRORMAKER="$west $east $worker" go test -count=1 -run 'TestMirrorMakerRecording$' ./test
+CONNECTD_RECORD_MIRRORMAKER="$west $east $worker" go test -count=1 -run 'TestMirrorMakerRecording$' ./test/mirror

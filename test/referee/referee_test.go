@@ -26,7 +26,7 @@ import (
 	"github.com/connectd/connectd/test/harness"
 )
 
-func TestMain(m *testing.M) { pgtest.Main(m) }
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // scenario is SQL and options that are applied to both systems.
 type scenario struct {
