@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/expr-lang/expr/ast"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // function is a function of the language. least and most are the numbers of its
@@ -22,7 +23,7 @@ type function struct {
 // have no meaning here.
 var refused = map[string]string{
 	"now":      "its answer differs each time, so a replay would differ: use timestamp, the time of the record",
-	"timezone": "name the time zone in date(text, layout, zone) instead",
+	"timezone": "name the time zone in date(text, layout, zone) instead, or write t.In(timezone(zone)).Hour()",
 }
 
 // lookFunction finds a function by name in the tables.
@@ -125,6 +126,8 @@ func (c *compiler) unknownFunction(n ast.Node, name string) error {
 func (c *compiler) unknownMethod(n *ast.CallNode, name string) error {
 	_, isFunction := lookFunction(name)
 	switch near := connect.Nearest(name, methodNames()); {
+	case name == "In":
+		return c.errorf(n, "a timestamp does not keep a time zone: call a method at once, as in t.In(timezone(zone)).Hour()")
 	case isFunction:
 		return c.errorf(n, "unknown method %s: write %s(x), or x | %s()", name, name, name)
 	case name == "matches" && len(n.Arguments) == 1:
@@ -139,7 +142,7 @@ func (c *compiler) unknownMethod(n *ast.CallNode, name string) error {
 	return c.errorf(n, "unknown method %s: most things are functions here, as in upper(x)", name)
 }
 
-// method compiles a method call that scriptWords has not replaced: timestamps have some.
+// method compiles a method call that scriptWords has not replaced: timestamps and durations have some.
 func (c *compiler) method(n *ast.CallNode, callee *ast.MemberNode) (compiled, error) {
 	name, ok := callee.Property.(*ast.StringNode)
 	if !ok {
@@ -152,7 +155,8 @@ func (c *compiler) method(n *ast.CallNode, callee *ast.MemberNode) (compiled, er
 	if len(n.Arguments) != m.least {
 		return compiled{}, c.errorf(n, "%s() takes %d arguments, this has %d", name.Value, m.least, len(n.Arguments))
 	}
-	parts, isConstant, err := c.all(append([]ast.Node{callee.Node}, n.Arguments...))
+	receiver, zone := inZone(callee.Node)
+	parts, isConstant, err := c.all(slices.Concat([]ast.Node{receiver}, n.Arguments, zone))
 	if err != nil {
 		return compiled{}, err
 	}
@@ -160,4 +164,21 @@ func (c *compiler) method(n *ast.CallNode, callee *ast.MemberNode) (compiled, er
 	return c.fold(compiled{typ: m.typ, eval: func(e *Env) (connect.Value, error) {
 		return invoke(e, m.call, parts, name.Value, at)
 	}}, isConstant)
+}
+
+// inZone splits t.In(timezone(zone)) into t and the zone. Any other node has no zone.
+func inZone(n ast.Node) (receiver ast.Node, zone []ast.Node) {
+	call, ok := n.(*ast.CallNode)
+	if !ok || len(call.Arguments) != 1 {
+		return n, nil
+	}
+	callee, isMethod := call.Callee.(*ast.MemberNode)
+	arg, isBuiltin := call.Arguments[0].(*ast.BuiltinNode)
+	if !isMethod || !isBuiltin || arg.Name != "timezone" || len(arg.Arguments) != 1 {
+		return n, nil
+	}
+	if name, ok := callee.Property.(*ast.StringNode); !ok || name.Value != "In" {
+		return n, nil
+	}
+	return callee.Node, arg.Arguments
 }

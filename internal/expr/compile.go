@@ -5,8 +5,9 @@ package expr
 import (
 	"fmt"
 
+	"github.com/expr-lang/expr/ast"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // static is what is known about the result of a node at compile time.

@@ -2,7 +2,7 @@
 
 // Package expr is the expression language of transforms.
 //
-// Compile parses an expression with package ast, resolves its names, rejects functions whose
+// Compile parses an expression with expr-lang/expr, resolves its names, rejects functions whose
 // result is not deterministic, and compiles the tree to closures. Constant parts are evaluated at
 // that time, so that errors in them are found when the connector is validated, not at the first
 // record. A transform compiles its expressions once and evaluates them for each record.

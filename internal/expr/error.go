@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/file"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // Error reports what is wrong with an expression, either at Compile or for a record at Eval.
@@ -86,16 +88,16 @@ func dataError(err error) error {
 }
 
 func (c *compiler) positionOf(n ast.Node) *position {
-	return &position{source: c.source, column: n.Position() + 1, field: c.firstField(n)}
+	return &position{source: c.source, column: n.Location().From + 1, field: c.firstField(n)}
 }
 
 func (c *compiler) errorf(n ast.Node, format string, args ...any) error {
-	return &Error{Source: c.source, Column: n.Position() + 1, Reason: fmt.Sprintf(format, args...)}
+	return &Error{Source: c.source, Column: n.Location().From + 1, Reason: fmt.Sprintf(format, args...)}
 }
 
 // parseError converts an error of the parser.
 func parseError(source string, err error) error {
-	var f *ast.Error
+	var f *file.Error
 	if !errors.As(err, &f) {
 		return &Error{Source: source, Reason: err.Error()}
 	}

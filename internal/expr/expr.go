@@ -9,8 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/conf"
+	"github.com/expr-lang/expr/parser"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // Limits of one expression and of one evaluation.
@@ -77,20 +80,43 @@ func compileTyped(source string, extra []string) (*Program, static, error) {
 	case len(source) > MaxSource:
 		return nil, anyType, &Error{Source: source[:40] + "…", Reason: fmt.Sprintf("%d bytes, at most %d", len(source), MaxSource)}
 	}
-	tree, err := ast.Parse(strictEquality(source), MaxNodes)
+	config := conf.CreateNew()
+	config.MaxNodes = MaxNodes
+	tree, err := parser.ParseWithConfig(strictEquality(source), config)
 	if err != nil {
 		return nil, anyType, parseError(source, err)
 	}
-	ast.Walk(&tree, scriptWords)
+	if expanded(tree.Node) > maxExpanded {
+		return nil, anyType, &Error{Source: source, Reason: "too many ?: or chains such as a < b < c within each other: name their operands with let"}
+	}
+	ast.Walk(&tree.Node, scriptWords{})
 	c := &compiler{source: source, extra: extra}
-	root, err := c.compile(tree)
+	root, err := c.compile(tree.Node)
 	if err != nil {
 		return nil, anyType, err
 	}
 	return &Program{
 		source: source, eval: root.eval, extra: extra, slots: c.slots,
-		name: c.plainName(tree), fields: c.fieldsOf(tree), reads: c.reads,
+		name: c.plainName(tree.Node), fields: c.fieldsOf(tree.Node), reads: c.reads,
 	}, root.typ, nil
+}
+
+// maxExpanded limits the nodes of a tree if each counts as often as it is used.
+const maxExpanded = 32 * MaxNodes
+
+// expanded counts the nodes of a tree, until there are too many. The parser uses the a of a ?: b and the b of a < b < c twice,
+// so each level of these doubles the work of whatever walks the tree.
+func expanded(tree ast.Node) (nodes int) {
+	for open := []ast.Node{tree}; len(open) > 0 && nodes <= maxExpanded; nodes++ {
+		n := open[len(open)-1]
+		open = open[:len(open)-1]
+		if call, ok := n.(*ast.CallNode); ok { // children leaves out the callee
+			open = append(append(open, call.Callee), call.Arguments...)
+		} else {
+			open = append(open, children(n)...)
+		}
+	}
+	return nodes
 }
 
 // Source returns the text of the expression.

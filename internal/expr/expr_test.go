@@ -9,10 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	exprlang "github.com/expr-lang/expr"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/testkit"
-	exprlang "github.com/expr-lang/expr"
 )
 
 const orderText = `{"id":17,"status":"Paid","quantity":3,"price":2.5,"big":9223372036854775807,"none":null,"name":"Ünal",
@@ -111,6 +112,8 @@ func TestAgreesWithExprLang(t *testing.T) {
 		`first([1, 2])`, `last([1, 2])`, `take([1, 2, 3], 2)`, `concat([1, 2], [3])`, `flatten([1, 2, [3, 4]])`, `uniq([1, 2, 3, 2, 1])`, `reverse([1, 2, 3])`, `sort([3, 1, 2])`, `sort([3, 1, 2], "desc")`,
 		`"abc" contains "b"`, `"abc" startsWith "a"`, `"abc" endsWith "c"`, `"abc" matches "^a.c$"`, `toBase64("Hello")`, `fromBase64("SGVsbG8=")`, `bitand(12, 10)`, `bitor(12, 10)`, `bitxor(12, 10)`, `bitnand(12, 10)`, `bitnot(12)`, `bitshl(3, 2)`, `bitshr(12, 2)`, `bitushr(-12, 62)`,
 		`let x = 3; x * x`, `if 1 > 2 { "a" } else { "b" }`, `"a,b" | split(",") | join("+")`, `get({"a": 1}, "a")`, `get([1], 5)`, `"x" not in ["y"]`, `date("2023-08-14").YearDay()`, `1_000 + 0x10`, `1 != 1.0`, `get({"a": 1}, "b")`,
+		`log2(8)`, `log2(0.3)`, `duration("1h").Seconds()`, `duration("-100m1ms").Hours()`, `duration("1.001s").Minutes()`, `duration("1.5s").Milliseconds()`, `(date("2023-08-15") - date("2023-08-14")).Hours()`,
+		`date("2023-08-14 23:00:00").In(timezone("Europe/Zurich")).Day()`, `date("2023-08-14").In(timezone("Asia/" + "Kolkata")).Format("15:04 MST")`, `date("2023-08-14").In(timezone("Asia/Tokyo")).Unix()`,
 	} {
 		want, err := exprlang.Eval(source, nil)
 		if err != nil {
@@ -127,6 +130,27 @@ func TestAgreesWithExprLang(t *testing.T) {
 	}
 }
 
+// TestDocumentedDifferences has the results that README.md says are different. Running jobs depend on them.
+func TestDocumentedDifferences(t *testing.T) {
+	for _, c := range []struct{ source, ours, theirs string }{
+		{`findIndex([1], # > 1)`, `-1`, `null`},
+		{`findLastIndex([1], # > 1)`, `-1`, `null`},
+		{`string(nil)`, `"null"`, `"<nil>"`},
+		{`string([1, 2])`, `"[1,2]"`, `"[1 2]"`},
+		{`toJSON([1])`, `"[1]"`, `"[\n  1\n]"`},
+		{`{a: 1, a: 2}.a`, `2`, `1`},
+		{`date("2023-08-14 12:00", "2006-01-02 15:04", "Europe/Zurich").Hour()`, `10`, `12`},
+	} {
+		theirs, err := exprlang.Eval(c.source, nil)
+		testkit.Must(t, err)
+		ours, err := eval(t, c.source)
+		testkit.Must(t, err)
+		if o, e := connecttest.Text(ours), connecttest.Text(ofGo(t, theirs)); o != c.ours || e != c.theirs {
+			t.Errorf("%s gives %s, and %s in expr-lang; want %s and %s", c.source, o, e, c.ours, c.theirs)
+		}
+	}
+}
+
 func ofGo(t *testing.T, x any) connect.Value {
 	switch x := x.(type) {
 	case nil:
@@ -135,6 +159,8 @@ func ofGo(t *testing.T, x any) connect.Value {
 		return connect.Bool(x)
 	case int:
 		return connect.Int64(int64(x))
+	case int64:
+		return connect.Int64(x)
 	case float64:
 		return connect.Float64(x)
 	case string:
@@ -188,6 +214,9 @@ func TestEvalErrors(t *testing.T) {
 		{`fromJSON(status)`, "status", `fromJSON(): the text is not JSON`},
 		{`date(status)`, "status", `"Paid" is not a time`},
 		{`quantity.Year()`, "quantity", `Year(): a timestamp is needed, this is int64; date() makes one`},
+		{`log2(quantity - 3)`, "quantity", `log2(): a number above 0 is needed`},
+		{`price.Seconds()`, "price", `Seconds(): a duration is needed, this is float64`},
+		{`date(0).In(timezone(status)).Hour()`, "status", `unknown time zone "Paid"`},
 		{`status matches name`, "", ``},
 	}
 	for _, c := range cases {
@@ -247,6 +276,9 @@ func TestCompileErrors(t *testing.T) {
 		{`date("2023-08-14", "2006-01-02", "Nowhere/X")`, `unknown time zone "Nowhere/X"`},
 		{`date("2023-08-14", "2006-01-02", "Local")`, `differs between machines`},
 		{`timezone("UTC")`, `timezone() is refused`},
+		{`let t = date(0).In(timezone("Asia/Tokyo")); t.Hour()`, `a timestamp does not keep a time zone`},
+		{strings.Repeat("(", 16) + "a" + strings.Repeat(" ?: b)", 16), `too many ?:`},
+		{"a[" + strings.Repeat("(1 < ", 16) + "a" + strings.Repeat(" < 2)", 16) + "].Year()", `too many ?:`},
 		{`a ?? b || c`, `cannot be mixed`},
 		{strings.Repeat("(", 20000), `20000 bytes, at most 16384`},
 		{strings.Repeat("1+", 3000) + "1", `exceeds maximum allowed nodes`},

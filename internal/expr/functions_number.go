@@ -16,6 +16,7 @@ var numberFunctions = map[string]function{
 	"ceil":    {1, 1, numberType, rounder(math.Ceil, 1)},
 	"floor":   {1, 1, numberType, rounder(math.Floor, -1)},
 	"round":   {1, 1, numberType, rounder(math.Round, 0)},
+	"log2":    {1, 1, numberType, log2},
 	"div":     {2, 2, numberType, div},
 	"max":     {1, -1, anyType, extreme(1)},
 	"min":     {1, -1, anyType, extreme(-1)},
@@ -58,6 +59,16 @@ func rounder(float func(float64) float64, mode int) func(*Env, []connect.Value) 
 		}
 		return v, fmt.Errorf("a number is needed, this is %s", v.Kind())
 	}
+}
+
+func log2(_ *Env, args []connect.Value) (connect.Value, error) {
+	switch v := args[0]; {
+	case !isNumber(v):
+		return v, fmt.Errorf("a number is needed, this is %s", v.Kind())
+	case Float(v) <= 0:
+		return v, errors.New("a number above 0 is needed")
+	}
+	return connect.Float64(math.Log2(Float(args[0]))), nil
 }
 
 // div is the quotient of two integers without its fraction.

@@ -95,8 +95,8 @@ func duration(_ *Env, args []connect.Value) (connect.Value, error) {
 	return connect.Int64(d.Milliseconds()), nil
 }
 
-// methods are those of dates and timestamps; least counts arguments without the
-// timestamp itself.
+// methods are those of timestamps and durations; least counts arguments without the receiver. The zone of
+// t.In(timezone(zone)).Method() follows the arguments.
 var methods = map[string]function{
 	"Year":       ofTime(func(t time.Time) int64 { return int64(t.Year()) }),
 	"Month":      ofTime(func(t time.Time) int64 { return int64(t.Month()) }),
@@ -110,6 +110,11 @@ var methods = map[string]function{
 	"UnixMilli":  ofTime(time.Time.UnixMilli),
 	"Format":     {1, 1, textType, formatTime},
 	"FormatZone": {2, 2, textType, formatTime},
+
+	"Hours":        ofDuration(time.Hour),
+	"Minutes":      ofDuration(time.Minute),
+	"Seconds":      ofDuration(time.Second),
+	"Milliseconds": ofDuration(time.Millisecond),
 }
 
 func methodNames() []string {
@@ -122,29 +127,53 @@ func methodNames() []string {
 }
 
 func ofTime(do func(time.Time) int64) function {
-	return function{0, 0, numberType, func(_ *Env, args []connect.Value) (connect.Value, error) {
-		if !isTime(args[0]) {
-			return args[0], fmt.Errorf("a timestamp is needed, this is %s; date() makes one", args[0].Kind())
-		}
-		return connect.Int64(do(args[0].GoTime())), nil
+	return function{0, 0, numberType, func(e *Env, args []connect.Value) (connect.Value, error) {
+		t, err := e.timeIn(args[0], args[1:])
+		return connect.Int64(do(t)), err
 	}}
+}
+
+// ofDuration converts milliseconds to a unit. As in Go, the larger units have a fraction.
+func ofDuration(unit time.Duration) function {
+	per := unit.Milliseconds()
+	return function{0, 0, numberType, func(_ *Env, args []connect.Value) (connect.Value, error) {
+		switch v := args[0]; {
+		case !v.IsInt():
+			return v, fmt.Errorf("a duration is needed, this is %s; duration() makes one", v.Kind())
+		case per == 1:
+			return connect.Int64(v.Int()), nil
+		default:
+			return connect.Float64(float64(v.Int()/per) + float64(v.Int()%per)/float64(per)), nil
+		}
+	}}
+}
+
+// timeIn returns a timestamp in the first of the zones, or in UTC if there is none.
+func (e *Env) timeIn(v connect.Value, zones []connect.Value) (time.Time, error) {
+	if !isTime(v) {
+		return time.Time{}, fmt.Errorf("a timestamp is needed, this is %s; date() makes one", v.Kind())
+	}
+	if len(zones) == 0 {
+		return v.GoTime(), nil
+	}
+	if err := wantTexts(zones[0]); err != nil {
+		return time.Time{}, err
+	}
+	zone, err := e.zone(zones[0].Str())
+	if err != nil {
+		return time.Time{}, err
+	}
+	return v.GoTime().In(zone), nil
 }
 
 // formatTime writes a timestamp by a layout of Go's package time, in UTC or a named zone.
 func formatTime(e *Env, args []connect.Value) (connect.Value, error) {
-	if !isTime(args[0]) {
-		return args[0], fmt.Errorf("a timestamp is needed, this is %s; date() makes one", args[0].Kind())
+	t, err := e.timeIn(args[0], args[2:])
+	if err == nil {
+		err = wantTexts(args[1])
 	}
-	if err := wantTexts(args[1:]...); err != nil {
+	if err != nil {
 		return args[0], err
-	}
-	t := args[0].GoTime()
-	if len(args) > 2 {
-		zone, err := e.zone(args[2].Str())
-		if err != nil {
-			return args[2], err
-		}
-		t = t.In(zone)
 	}
 	return e.text(t.Format(args[1].Str()))
 }

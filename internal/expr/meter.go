@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/expr-lang/expr/ast"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // maxTouched is how many bytes one evaluation may search, compare or refer to in loops and through variables. These can use a

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/expr-lang/expr/ast"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // names are those of every expression.

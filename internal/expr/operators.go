@@ -8,8 +8,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/expr-lang/expr/ast"
+
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/expr/ast"
 )
 
 // operation is a binary operator on two values.

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/connectd/connectd/internal/expr/ast"
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/parser/lexer"
 )
 
 // strictEquality writes the operators === and !== of JavaScript as == and !=. Everything
@@ -15,14 +17,14 @@ func strictEquality(source string) string {
 	if !strings.Contains(source, "==") {
 		return source
 	}
-	tokens, err := ast.Lex(source)
+	tokens, err := lexer.Lex(file.NewSource(source))
 	if err != nil {
 		return source // the parser finds the same
 	}
 	text := []rune(source)
 	for i := 1; i < len(tokens); i++ {
 		last, t := tokens[i-1], tokens[i]
-		if t.Is(ast.Operator, "=") && last.Is(ast.Operator, "==", "!=") && last.To == t.From {
+		if t.Is(lexer.Operator, "=") && last.Is(lexer.Operator, "==", "!=") && last.To == t.From {
 			text[t.From] = ' '
 		}
 	}
@@ -47,16 +49,19 @@ var (
 
 // scriptWords replaces the null and the methods of Groovy and JavaScript by what they are in
 // this language.
-func scriptWords(n *ast.Node) {
+type scriptWords struct{}
+
+// Visit implements ast.Visitor.
+func (scriptWords) Visit(n *ast.Node) {
 	switch of := (*n).(type) {
 	case *ast.IdentifierNode:
 		if of.Value == "null" {
-			ast.Replace(n, &ast.NilNode{})
+			ast.Patch(n, &ast.NilNode{})
 		}
 	case *ast.CallNode:
 		if callee, ok := of.Callee.(*ast.MemberNode); ok {
 			if same := scriptMethod(callee, of.Arguments); same != nil {
-				ast.Replace(n, same)
+				ast.Patch(n, same)
 			}
 		}
 	}

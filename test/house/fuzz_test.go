@@ -9,10 +9,10 @@ import (
 )
 
 // TestFuzzTargetsCheckTheirCost keeps a target from passing an input that takes gigabytes. Package connect cannot import
-// testkit, and internal/expr/ast measures a library too.
+// testkit.
 func TestFuzzTargetsCheckTheirCost(t *testing.T) {
 	for _, s := range sources(t) {
-		if slices.Contains([]string{"connect", "internal/expr/ast", "test/house"}, s.dir()) {
+		if slices.Contains([]string{"connect", "test/house"}, s.dir()) {
 			continue
 		}
 		if strings.Count(s.text, "f.Fuzz(") > strings.Count(s.text, "defer testkit.Bounded(") {
