@@ -4,9 +4,9 @@ BUILD    := build
 KAFKA    ?= 127.0.0.1:29092
 # Where `connectd new connector` finds the sources. Packages and images are built without it.
 CHECKOUT ?= $(CURDIR)
-LDFLAGS  := -s -w -X github.com/connectd/connectd/daemon.version=$(shell git describe --tags --always --dirty 2>/dev/null || echo dev) \
-            -X github.com/connectd/connectd/daemon.revision=$(shell git rev-parse HEAD 2>/dev/null) \
-            -X "github.com/connectd/connectd/daemon.checkout=$(CHECKOUT)"
+LDFLAGS  := -s -w -X github.com/connectd/connectd/internal/version.version=$(shell git describe --tags --always --dirty 2>/dev/null || echo dev) \
+            -X github.com/connectd/connectd/internal/version.revision=$(shell git rev-parse HEAD 2>/dev/null) \
+            -X "github.com/connectd/connectd/internal/version.Checkout=$(CHECKOUT)"
 STATICCHECK_VERSION := v0.8.2
 
 # The binary, the demo, the tests and the linters compile with the same flags, and without the path of the checkout. So
@@ -30,7 +30,7 @@ TAGS := browser,clients,cluster,extensions,kerberos,long,referee
 # What test-race and test-kafka run. These are fixed lists, so that they do not grow with each new test. test-long runs
 # all tests in both ways.
 RACE_PACKAGES  := ./internal/engine/... ./internal/broker ./internal/broker/group ./internal/kafka ./internal/registry/... \
-                  ./connectors/file ./connectors/kafka ./connectors/postgrescdc/internal/stream ./daemon/process
+                  ./connectors/file ./connectors/kafka ./connectors/postgrescdc/internal/stream ./internal/process
 RACE_TESTS     := TestCDCOrdersAsAvro TestCDCSignalsByREST TestCommandsOperateAWorker TestWorkersTakeOver \
                   TestJoinAfterRepartition TestInterruptedSnapshot TestInterruptedIncrementalSnapshot TestNobodyPolls
 KAFKA_PACKAGES := ./internal/kafka ./internal/engine/topics ./connectors/kafka
@@ -53,7 +53,7 @@ help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 demo: build ## capture a table, evolve its schema, route an error, survive kill -9 (KEEP=1 keeps it running)
-	@$(GO) build -o $(BUILD)/demo ./config/demo $(QUIET)
+	@$(GO) build -o $(BUILD)/demo ./examples/demo $(QUIET)
 	@exec $(BUILD)/demo $(if $(filter-out 0,$(KEEP)),-keep) $(BUILD)/connectd
 
 test: postgres ## all tests that need only Go and PostgreSQL, which it downloads if need be (AREA=cdc for test/cdc)
@@ -73,17 +73,17 @@ test-daemons:
 
 test-packages:
 	$(GO_TEST) -p 2 -parallel 4 ./connectors/postgrescdc $$($(GO) list ./... | grep -v $(AREAS:%=-e '/test/%$$'))
-	cd examples && $(GO_TEST) -p 2 -parallel 4 ./...
+	cd examples/plugins && $(GO_TEST) -p 2 -parallel 4 ./...
 
 build: ## build the static binary build/connectd
 	@echo "Building $(BUILD)/connectd. The first time, Go downloads and compiles for a few minutes."
 	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BUILD)/connectd ./cmd/connectd $(QUIET)
 
 shopdb: ## build build/shopdb, the scratch PostgreSQL of the README and the guides
-	@$(GO) build -o $(BUILD)/shopdb ./config/demo/shopdb $(QUIET)
+	@$(GO) build -o $(BUILD)/shopdb ./examples/demo/shopdb $(QUIET)
 
 dist: build ## archives, deb and rpm packages with checksums into build/dist (PLATFORMS="linux/amd64" for some)
-	./config/deploy/dist.sh $(PLATFORMS)
+	./deploy/packages/dist.sh $(PLATFORMS)
 
 check: lint ## lint and the unit tests: no database, no daemons
 	$(GO) test -short -vet=off -p 4 -parallel 8 ./...
@@ -91,7 +91,7 @@ check: lint ## lint and the unit tests: no database, no daemons
 lint: ## gofmt, go vet, and staticcheck with the checks of staticcheck.conf
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	$(GO) vet -tags $(TAGS) ./...
-	cd examples && $(GO) vet ./...
+	cd examples/plugins && $(GO) vet ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION) -tags $(TAGS) ./...
 
 test-race: postgres ## the concurrent packages and some whole daemons, with the race detector (needs a C compiler)
@@ -125,7 +125,7 @@ postgres: ## say which PostgreSQL the tests use, and download one if none is ins
 	@$(GO) run ./internal/postgres/pgtest/which $(QUIET)
 
 reference: ## regenerate the tables of docs/reference, and config/connectd.properties
-	$(GO) test -count=1 -p 1 -run Reference ./config ./daemon ./internal/engine/rest ./internal/engine/metrics ./internal/engine/state ./test/house -update
+	$(GO) test -count=1 -p 1 -run Reference ./config ./internal/cli ./internal/engine/rest ./internal/engine/metrics ./internal/engine/state ./test/house -update
 
 vuln: ## known vulnerabilities in dependencies (needs the Go vulnerability database)
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 )
 
 var workerNames = [2]string{"connectd", "Kafka Connect"}

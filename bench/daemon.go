@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/connectd/connectd/daemon/process"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/process"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 )
 
 // statefulScenarios measure stream jobs that keep state, on the Kafka broker that

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 )
 
 // startConnectd starts a worker, whose connector begins with the job.

@@ -10,10 +10,6 @@
 //	}
 //
 // cmd/connectd/main.go has the list of the released binary.
-//
-// root.go has the commands. "run" reads the settings and starts a daemon (daemon.go), which
-// opens its listeners first, then connects to the Kafka cluster or starts the embedded broker,
-// and starts the schema registry and the worker. It shuts them down in reverse order.
 package daemon
 
 import (
@@ -22,16 +18,23 @@ import (
 	"os"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/daemon/exit"
+	"github.com/connectd/connectd/internal/cli"
+	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/server"
 )
 
 // List returns the plugins of a binary. It is called once per worker, and once by commands that
 // need plugins without a worker.
 type List func(s *Services) *connect.Plugins
 
+func (l List) create(s server.Shared) *connect.Plugins {
+	return l(&Services{clusters: s.Clusters, schemas: s.Registry})
+}
+
 // Main runs the command line with these plugins, and exits.
 func Main(plugins List) {
-	err := newRoot(plugins).ExecuteContext(context.Background())
+	err := cli.New(plugins.create).ExecuteContext(context.Background())
 	if err == nil {
 		os.Exit(0)
 	}
@@ -39,4 +42,11 @@ func Main(plugins List) {
 		fmt.Fprintln(os.Stderr, "connectd: "+message)
 	}
 	os.Exit(exit.Code(err))
+}
+
+// Validator returns the validation of a worker with default settings, for use offline. It accepts
+// exactly what tasks accept. Placeholders that cannot be resolved are warnings, since only the
+// worker may have their values.
+func Validator(plugins List) (*worker.Validator, error) {
+	return server.DefaultValidator(plugins.create)
 }

@@ -4,6 +4,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format"
@@ -15,18 +16,14 @@ import (
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/server"
 )
 
 // Services are what the process shares with its plugins: connections to Kafka and the schema
 // registry. Most plugins need neither.
 type Services struct {
 	clusters *kafka.Clusters
-	schemas  *registryService
-}
-
-// offlineServices are for commands that create plugins without a worker.
-func offlineServices() *Services {
-	return &Services{clusters: &kafka.Clusters{}, schemas: &registryService{url: defaultRegistry}}
+	schemas  *server.Registry
 }
 
 // Clusters returns the Kafka connections that the worker shares with its connectors.
@@ -36,14 +33,27 @@ func (s *Services) Clusters() *kafka.Clusters { return s.clusters }
 // schema registry. A worker needs at least the JSON converter, which is the default.
 func (s *Services) Converters() []connect.ConverterPlugin {
 	all := format.Plugins(
-		avro.Plugin(avro.PluginOptions{Open: s.schemas.converter(registry.Avro), DefaultURL: s.schemas.url}),
-		jsonschema.Plugin(registered.Options{Open: s.schemas.converter(registry.JSON), DefaultURL: s.schemas.url}),
-		protobuf.Plugin(registered.Options{Open: s.schemas.converter(registry.Protobuf), DefaultURL: s.schemas.url}),
+		avro.Plugin(avro.PluginOptions{Open: s.open(registry.Avro), DefaultURL: s.schemas.URL()}),
+		jsonschema.Plugin(registered.Options{Open: s.open(registry.JSON), DefaultURL: s.schemas.URL()}),
+		protobuf.Plugin(registered.Options{Open: s.open(registry.Protobuf), DefaultURL: s.schemas.URL()}),
 	)
-	return append(all, cloudevents.Plugin(all, s.schemas.url))
+	return append(all, cloudevents.Plugin(all, s.schemas.URL()))
 }
 
 // FindSchema fetches a schema from the registry set in props, by default that of the worker.
 func (s *Services) FindSchema(ctx context.Context, props map[string]string, subject string, version int) (*schema.Schema, error) {
-	return s.schemas.find(ctx, props, subject, version)
+	client, err := s.schemas.Client(registry.Avro, props)
+	if err != nil {
+		return nil, err
+	}
+	found, _, _, err := avro.FetchSchema(ctx, client, subject, version)
+	if err != nil {
+		return nil, fmt.Errorf("look up subject %s: %w", subject, err)
+	}
+	return found, nil
+}
+
+// open returns how the converters of a schema type get their client of the registry.
+func (s *Services) open(kind registry.Type) func(props map[string]string) (registered.Registry, error) {
+	return func(props map[string]string) (registered.Registry, error) { return s.schemas.Client(kind, props) }
 }

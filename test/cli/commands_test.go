@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/connectd/connectd/daemon/operate"
+	"github.com/connectd/connectd/internal/cli/operate"
 	"github.com/connectd/connectd/test/harness"
 	"github.com/connectd/connectd/test/jobs"
 )

@@ -16,12 +16,12 @@ import (
 	"syscall"
 	"testing"
 
-	child "github.com/connectd/connectd/daemon/process"
+	child "github.com/connectd/connectd/internal/process"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/test/harness"
 )
 
-// demoProgram builds a program of config/demo, and returns it with an empty directory for TMPDIR.
+// demoProgram builds a program of examples/demo, and returns it with an empty directory for TMPDIR.
 func demoProgram(t *testing.T, path string) (program, tmp string) {
 	t.Helper()
 	program = filepath.Join(t.TempDir(), filepath.Base(path))
@@ -48,7 +48,7 @@ func TestDemo(t *testing.T) {
 	t.Parallel()
 	binary := filepath.Join(t.TempDir(), strings.Repeat("long name ", 10)+"connectd")
 	testkit.Must(t, os.Symlink(harness.Binary(t), binary))
-	program, tmp := demoProgram(t, "../../config/demo")
+	program, tmp := demoProgram(t, "../../examples/demo")
 	var stdout, stderr child.Output
 	cmd := exec.Command(program, "-keep", "-port", "0", binary)
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, "CONNECT_BOOTSTRAP_SERVERS=127.0.0.1:1")
@@ -140,7 +140,7 @@ func wantRunningDemo(t *testing.T, out string) string {
 func TestShopdb(t *testing.T) {
 	t.Parallel()
 	harness.Binary(t) // like other tests that start a server, it is not part of -short
-	program, tmp := demoProgram(t, "../../config/demo/shopdb")
+	program, tmp := demoProgram(t, "../../examples/demo/shopdb")
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
 	defer other.Close()

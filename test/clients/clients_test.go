@@ -161,13 +161,13 @@ func TestRESTClients(t *testing.T) {
 	}
 }
 
-// TestAnsible runs the playbook of config/ansible as users do: twice with the same connector, and then with a change of
+// TestAnsible runs the playbook of deploy/ansible as users do: twice with the same connector, and then with a change of
 // it, a connector to delete, and one whose configuration is invalid.
 func TestAnsible(t *testing.T) {
 	t.Parallel()
 	d := harness.Start(t, harness.Settings{})
 	dir := t.TempDir()
-	testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "config", "ansible"))))
+	testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "deploy", "ansible"))))
 	input := filepath.Join(dir, "input")
 	testkit.Must(t, os.WriteFile(input, []byte("one\ntwo\n"), 0o600))
 	run := func(vars string) string {

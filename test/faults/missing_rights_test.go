@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	daemon "github.com/connectd/connectd/daemon/process"
+	daemon "github.com/connectd/connectd/internal/process"
 	"github.com/connectd/connectd/test/harness"
 )
 

@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 // TestPages follows each page with a worker and a database of its own, and all pages in a row with the same ones.
 func TestPages(t *testing.T) {
 	connectd, shopdb := harness.Binary(t), filepath.Join(t.TempDir(), "shopdb")
-	if out, err := exec.Command("go", "build", "-o", shopdb, root+"/config/demo/shopdb").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", shopdb, root+"/examples/demo/shopdb").CombinedOutput(); err != nil {
 		t.Fatalf("build shopdb: %v\n%s", err, out)
 	}
 	guides, err := fs.Glob(os.DirFS(root), "docs/guides/*.md")

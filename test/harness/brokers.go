@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 )
 
 // Brokers is a cluster of Apache Kafka that belongs to a test. Each broker is a process, and a controller as well.

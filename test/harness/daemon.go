@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

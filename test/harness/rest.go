@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/connectd/connectd/daemon/process"
+	"github.com/connectd/connectd/internal/process"
 )
 
 // Config is a connector configuration.

@@ -25,7 +25,7 @@ var unpublished = regexp.MustCompile(strings.Join([]string{
 func TestNothingPointsToAnUnpublishedAddress(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all := texts(t)
-	for _, dir := range []string{"config", "daemon/template", ".github"} {
+	for _, dir := range []string{"config", "deploy", "examples/demo", "internal/cli/template", ".github"} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, e fs.DirEntry, err error) error {
 			if err != nil || e.IsDir() {
 				return err

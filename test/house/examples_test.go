@@ -12,21 +12,21 @@ import (
 	"testing"
 )
 
-// TestExamplesKnowTheModules: examples/ is a module of its own, whose list of dependencies has to
+// TestExamplesKnowTheModules: examples/plugins is a module of its own, whose list of dependencies has to
 // follow that of connectd.
 func TestExamplesKnowTheModules(t *testing.T) {
 	list := exec.Command("go", "list", "-mod=readonly", "-deps", "-test", "./...")
-	list.Dir = filepath.Join("..", "..", "examples")
+	list.Dir = filepath.Join("..", "..", "examples", "plugins")
 	list.Env = append(list.Environ(), "GOWORK=off")
 	if out, err := list.CombinedOutput(); err != nil {
-		t.Errorf("run `go mod tidy` in examples/: %v\n%.2000s", err, out)
+		t.Errorf("run `go mod tidy` in examples/plugins: %v\n%.2000s", err, out)
 	}
 }
 
 // TestExamplesAreShort keeps the module of examples as small as a plugin can be.
 func TestExamplesAreShort(t *testing.T) {
 	for _, s := range sources(t) {
-		if n := strings.Count(s.text, "\n"); s.dir() == "examples" && !s.isTest() && n >= 150 {
+		if n := strings.Count(s.text, "\n"); s.dir() == "examples/plugins" && !s.isTest() && n >= 150 {
 			t.Errorf("%s has %d lines, want less than 150", s.path, n)
 		}
 	}

@@ -93,7 +93,7 @@ var mayNot = []struct {
 	what []string
 }{
 	{[]string{"connect/"}, []string{"internal/", "connectors/", "transforms", "cmd/", "config", "daemon"}},
-	{[]string{"internal/"}, []string{"connectors/", "transforms", "cmd/", "config", "daemon"}},
+	{[]string{"internal/"}, []string{"connectors/", "transforms", "cmd/", "daemon", "examples/"}},
 	{[]string{"connectors/"}, []string{"internal/engine/", "internal/broker", "transforms", "config", "daemon"}},
 	{[]string{"transforms"}, []string{"internal/engine/", "internal/broker", "internal/kafka", "connectors/", "config", "daemon"}},
 	{[]string{"daemon"}, []string{"connectors/", "transforms", "cmd/"}},
@@ -120,6 +120,27 @@ func TestImportsPointInward(t *testing.T) {
 				if hasAnyPrefix(s.path, rule.from) && hasAnyPrefix(inside, rule.what) {
 					t.Errorf("%s imports %s", s.path, inside)
 				}
+			}
+		}
+	}
+}
+
+// programLayers make a program of the rest, from the bottom up. Each imports only those before it, and nothing else in
+// the binary imports them.
+var programLayers = []string{"config", "internal/cli/exit", "internal/server/datadir", "internal/server", "internal/cli/client", "internal/cli/operate", "internal/cli", "daemon", "cmd/connectd"}
+
+func TestProgramLayersPointDownward(t *testing.T) {
+	for _, s := range sources(t) {
+		if s.isTest() || isTestSupport(s.path) || strings.HasPrefix(s.path, "examples/") {
+			continue
+		}
+		layer := slices.Index(programLayers, s.dir())
+		if layer < 0 && hasAnyPrefix(s.path, []string{"internal/cli/", "internal/server/"}) {
+			t.Errorf("%s is in a package that programLayers does not list", s.path)
+		}
+		for _, path := range s.imports() {
+			if other, ours := strings.CutPrefix(path, module); ours && slices.Index(programLayers, other) > layer {
+				t.Errorf("%s imports %s, which is above it", s.path, other)
 			}
 		}
 	}
@@ -181,8 +202,8 @@ var usedBy = map[string]string{
 	"github.com/expr-lang/expr":           "internal/expr",
 	"github.com/prometheus/client_golang": "internal/engine/metrics",
 	"github.com/twmb/franz-go":            "internal/broker",
-	"github.com/spf13/cobra":              "daemon",
-	"github.com/lmittmann/tint":           "daemon",
+	"github.com/spf13/cobra":              "internal/cli",
+	"github.com/lmittmann/tint":           "internal/server",
 	"go.yaml.in/yaml":                     "config",
 	"github.com/hamba/avro":               "internal/format/avro",
 	"github.com/riferrei/srclient":        "internal/registry",

@@ -12,9 +12,9 @@ import (
 )
 
 // topLevel are the directories of the repository that may have Go files.
-var topLevel = []string{"bench", "cmd", "config", "connect", "connectors", "daemon", "examples", "internal", "test", "transforms"}
+var topLevel = []string{"bench", "cmd", "config", "connect", "connectors", "daemon", "deploy", "examples", "internal", "test", "transforms"}
 
-// TestLayout keeps the contract free of anything else, and the program in package daemon.
+// TestLayout keeps the contract free of anything else, and the public packages small.
 func TestLayout(t *testing.T) {
 	for _, s := range sources(t) {
 		parts := strings.Split(s.path, "/")
@@ -25,7 +25,10 @@ func TestLayout(t *testing.T) {
 			t.Errorf("%s: connect/ has the contract and its acceptance suites only", s.path)
 		}
 		if parts[0] == "cmd" && !s.isTest() && s.path != "cmd/connectd/main.go" {
-			t.Errorf("%s: cmd/connectd/main.go lists the plugins; the rest of the program is in daemon/", s.path)
+			t.Errorf("%s: cmd/connectd/main.go lists the plugins; commands are in internal/cli/", s.path)
+		}
+		if parts[0] == "daemon" && !s.isTest() && s.path != "daemon/main.go" && s.path != "daemon/services.go" {
+			t.Errorf("%s: daemon/ has only what a custom binary needs; the rest is in internal/cli/ and internal/server/", s.path)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestWorkflowsRunTheSuites(t *testing.T) {
 		{".ci/run", `(?m)^steps=\(lint demo test test-race test-browser test-clients test-kafka\)$`},
 		{"Makefile", `(?m)^test:.*\n(.+\n)*\t@\$\(MAKE\) .* test-daemons test-packages$`},
 		{"Makefile", `(?m)^test-daemons:\n\t\$\(TEST_DAEMONS\) \$\(AREAS:%=\./test/%\)$`},
-		{"Makefile", `(?m)^test-packages:\n\t\$\(GO_TEST\) .* list \./\.\.\. .*\n\tcd examples && \$\(GO_TEST\) .*\./\.\.\.$`},
+		{"Makefile", `(?m)^test-packages:\n\t\$\(GO_TEST\) .* list \./\.\.\. .*\n\tcd examples/plugins && \$\(GO_TEST\) .*\./\.\.\.$`},
 		{".github/workflows/long.yml", `(?m)^  schedule:$`},
 		{".github/workflows/long.yml", `area: \[` + strings.Join(areas, ", ") + `\]`},
 		{"test/long.sh", `areas="\\\n` + strings.Join(areas, ` .*\n`) + ` .*"\n`},

@@ -19,7 +19,7 @@ var raisers = [][2]string{
 	{"connectors/postgrescdc", "PostgreSQL connector"}, {"connectors/file", "file connectors"}, {"connectors/kafka", "Kafka connectors"},
 	{"connectors/", "other connectors"}, {"transforms", "transforms"}, {"internal/format", "converters"},
 	{"internal/engine/runtime", "any task"}, {"internal/engine/state", "any task"}, {"internal/kafka", "any task"},
-	{"internal/broker", "embedded broker"}, {"internal/registry", "embedded registry"}, {"internal/", "worker"}, {"daemon", "worker"},
+	{"internal/broker", "embedded broker"}, {"internal/registry", "embedded registry"}, {"internal/", "worker"},
 }
 
 var (

@@ -86,7 +86,7 @@ func ownMetrics(t *testing.T) map[string][]string {
 }
 
 func boardQueries(t *testing.T) (queries []string) {
-	text, err := os.ReadFile("../../../config/deploy/grafana.json")
+	text, err := os.ReadFile("../../../deploy/monitoring/grafana.json")
 	testkit.Must(t, err)
 	var board struct {
 		Panels []struct {
@@ -103,7 +103,7 @@ func boardQueries(t *testing.T) (queries []string) {
 }
 
 func alertQueries(t *testing.T) (queries []string) {
-	text, err := os.ReadFile("../../../config/deploy/alerts.yaml")
+	text, err := os.ReadFile("../../../deploy/monitoring/alerts.yaml")
 	testkit.Must(t, err)
 	var rules struct {
 		Groups []struct {

@@ -1,8 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-//go:build !crashpoints
-
-package daemon
-
-// crashPoint returns nil: only builds for crash tests have crash points.
-func crashPoint() func(point string) { return nil }

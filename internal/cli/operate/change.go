@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/connectd/connectd/internal/cli/client"
+	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/process"
+)
+
+func newPause() *cobra.Command {
+	return newTransition("pause", "PAUSED", "Pause connectors: their tasks keep their resources, but process no records")
+}
+
+func newResume() *cobra.Command {
+	return newTransition("resume", "RUNNING", "Resume paused or stopped connectors")
+}
+
+func newStop() *cobra.Command {
+	return newTransition("stop", "STOPPED", "Stop connectors: their tasks shut down, and their offsets can be changed")
+}
+
+// newTransition creates a command that changes the state of connectors.
+func newTransition(verb, state, short string) *cobra.Command {
+	var timeout time.Duration
+	cmd := command{
+		use: verb + " NAME…", short: short, least: 1, most: unlimited, complete: connectorNames,
+		long:    short + ".\nThe command returns when all of them are " + state + ".",
+		example: "  connectd " + verb + " orders",
+		run: func(ctx context.Context, s *session, names []string) error {
+			return each(names, func(name string) error { return s.transition(ctx, name, verb, state, timeout) })
+		},
+	}.cobra()
+	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "how long to wait for the new state; 0 does not wait")
+	return cmd
+}
+
+// each calls do for all names, also after an error.
+func each(names []string, do func(name string) error) error {
+	var errs []error
+	for _, name := range names {
+		errs = append(errs, do(name))
+	}
+	return errors.Join(errs...)
+}
+
+func (s *session) transition(ctx context.Context, name, verb, state string, timeout time.Duration) error {
+	if err := s.Call(ctx, http.MethodPut, client.Path("connectors", name, verb), nil, nil); err != nil {
+		return s.Suggest(ctx, name, err)
+	}
+	if timeout <= 0 {
+		return s.printf("%s: requested %s\n", name, state)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var status worker.Status
+	err := process.Until(ctx, nil, 100*time.Millisecond, name+" is "+state, func(ctx context.Context) error {
+		status = worker.Status{}
+		if err := s.Get(ctx, client.Path("connectors", name, "status"), &status); err != nil {
+			return err
+		}
+		return missing(status, state)
+	})
+	if err != nil {
+		return exit.Environmentf("%w", err)
+	}
+	if hasFailed(status) {
+		return exit.Environmentf("%s has FAILED: connectd describe %s shows why", name, name)
+	}
+	return s.printf("%s: %s\n", name, state)
+}
+
+// missing returns what is still to happen until a connector has reached a state; nil if it has. Failed tasks stay so.
+func missing(s worker.Status, state string) error {
+	if s.Connector.State != state && s.Connector.State != failed {
+		return fmt.Errorf("it is %s", s.Connector.State)
+	}
+	if state == "RUNNING" && s.Connector.State == state && len(s.Tasks) == 0 {
+		return errors.New("it has no tasks yet")
+	}
+	for _, t := range s.Tasks {
+		if state == "STOPPED" || t.State != state && t.State != failed {
+			return fmt.Errorf("task %d is %s", t.ID, t.State)
+		}
+	}
+	return nil
+}
+
+func newRestart() *cobra.Command {
+	var onlyFailed bool
+	cmd := command{
+		use: "restart NAME [TASK]", short: "Restart a connector with its tasks, or one task", least: 1, most: 2, complete: firstIsConnector,
+		long:    "Restarts a connector with all of its tasks, what has failed of it, or one task. Tasks resume from their last committed offsets.",
+		example: "  connectd restart orders\n  connectd restart orders --failed-only\n  connectd restart orders 0",
+		run: func(ctx context.Context, s *session, args []string) error {
+			if len(args) == 2 {
+				if onlyFailed {
+					return exit.Invalidf("--failed-only cannot be combined with a task")
+				}
+				return s.restartTask(ctx, args[0], args[1])
+			}
+			return s.restart(ctx, args[0], onlyFailed)
+		},
+	}.cobra()
+	cmd.Flags().BoolVar(&onlyFailed, "failed-only", false, "restart only what has failed")
+	return cmd
+}
+
+func (s *session) restart(ctx context.Context, name string, onlyFailed bool) error {
+	var status worker.Status
+	path := client.Path("connectors", name, "restart") + fmt.Sprintf("?includeTasks=true&onlyFailed=%t", onlyFailed)
+	if err := s.Call(ctx, http.MethodPost, path, nil, &status); err != nil {
+		return s.Suggest(ctx, name, err)
+	}
+	var restarted []string
+	if status.Connector.State == "RESTARTING" {
+		restarted = append(restarted, "the connector")
+	}
+	for _, t := range status.Tasks {
+		if t.State == "RESTARTING" {
+			restarted = append(restarted, fmt.Sprintf("task %d", t.ID))
+		}
+	}
+	switch {
+	case len(restarted) == 0 && onlyFailed:
+		return s.printf("%s: nothing has failed\n", name)
+	case len(restarted) == 0: // Kafka Connect before 3.0 does not report what it restarts
+		return s.printf("%s: restarting\n", name)
+	}
+	return s.printf("%s: restarting %s\n", name, strings.Join(restarted, ", "))
+}
+
+func (s *session) restartTask(ctx context.Context, name, task string) error {
+	if err := s.Call(ctx, http.MethodPost, client.Path("connectors", name, "tasks", task, "restart"), nil, nil); err != nil {
+		if client.Unsupported(err) {
+			return exit.Invalidf("invalid task %q: must be a number, as connectd describe %s shows it", task, name)
+		}
+		return s.Suggest(ctx, name, err)
+	}
+	return s.printf("%s: restarting task %s\n", name, task)
+}

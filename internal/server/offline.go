@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/connectd/connectd/config"
+	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/process"
+)
+
+// DryRunTask returns the options of a task that uses the same services as those of a worker.
+func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (runtime.TaskOptions, error) {
+	d := &Server{settings: settings, log: log}
+	var err error
+	if d.login, err = jaasLogin(d.settings.ClientProps(""), os.Getenv("KAFKA_OPTS")); err != nil {
+		return runtime.TaskOptions{}, exit.Invalidf("sasl.jaas.config: %w", err)
+	}
+	d.schemas = configuredRegistry(settings)
+	var running process.Announcement
+	if text, err := os.ReadFile(filepath.Join(settings.String(config.DataDir), process.AnnouncementFile)); err == nil {
+		_ = json.Unmarshal(text, &running) // without it, the default addresses are tried
+	}
+	d.schemas.url = cmp.Or(d.schemas.url, running.Registry, defaultRegistry)
+	providers, errs := worker.NewProviders(settings.List("config.providers"), settings.Raw(), config.ParseProperties)
+	if len(errs) > 0 {
+		return runtime.TaskOptions{}, exit.Invalidf("%w", errs)
+	}
+	resolved, err := providers.Resolve(c.Config)
+	if err != nil {
+		return runtime.TaskOptions{}, exit.Invalidf("%w", err)
+	}
+	w := d.runtimeSettings()
+	if d.embedded() {
+		w.Common["bootstrap.servers"] = cmp.Or(running.Kafka, settings.String(config.BrokerListener))
+	}
+	return runtime.TaskOptions{
+		Connector: c.Name, Group: settings.String("group.id"), Config: resolved, Plugins: plugins(Shared{Clusters: &d.pool, Registry: d.schemas}),
+		Clusters: &d.pool, Worker: w, Log: log,
+	}, nil
+}
+
+// NewValidator returns the validation of a worker with these settings, for use offline. It accepts exactly what tasks
+// accept. Placeholders that cannot be resolved are warnings, since only the worker may have their values.
+func NewValidator(plugins Plugins, s config.Settings) (*worker.Validator, error) {
+	providers, errs := worker.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
+	d := Server{settings: s}
+	return &worker.Validator{
+		Plugins: plugins.Offline(), Override: worker.OverridePolicy{Name: "All"},
+		Providers: providers, Elsewhere: true, Settings: d.runtimeSettings(),
+	}, errs.OrNil()
+}
+
+// DefaultValidator is NewValidator for a worker with default settings.
+func DefaultValidator(plugins Plugins) (*worker.Validator, error) {
+	s, _, err := config.Load(config.Sources{})
+	if err != nil {
+		return nil, err
+	}
+	return NewValidator(plugins, s)
+}
+
+// OfflineTask reads a connector file and returns what a task of it needs without a cluster.
+func OfflineTask(plugins Plugins, path string) (runtime.TaskOptions, error) {
+	c, err := config.ReadConnector(path)
+	if err != nil {
+		return runtime.TaskOptions{}, exit.Invalidf("%v", err)
+	}
+	s, _, err := config.Load(config.Sources{})
+	if err != nil {
+		return runtime.TaskOptions{}, err
+	}
+	d := Server{settings: s}
+	return runtime.TaskOptions{
+		Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Offline: true,
+	}, nil
+}
