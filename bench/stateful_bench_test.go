@@ -33,6 +33,7 @@ func (emptyLog) Replay(context.Context, string, int32, int64, func(int64, []byte
 // statefulStep is the transform of a job with its state.
 type statefulStep struct {
 	connect.Transform
+	sides  []connect.SideInput
 	tables *state.Tables
 	table  *state.Table
 	frozen *state.Batch
@@ -53,6 +54,7 @@ func newStatefulStep(b *testing.B, job statefulJob) *statefulStep {
 	all := transforms.Plugins()
 	i := slices.IndexFunc(all, func(p connect.TransformPlugin) bool { return p.Class == class })
 	s := &statefulStep{Transform: connecttest.Configure(b, all[i], props)()}
+	s.sides = connect.DeclarationOf(s.Transform).SideInputs
 	var err error
 	s.tables, err = state.Open(context.Background(), state.Options{
 		Group: "g", Connector: "c", Changelog: emptyLog{}, Partitions: []int32{0},
@@ -102,7 +104,7 @@ func (s *statefulStep) apply(e event, emit connect.Emit) (err error) {
 		return err
 	}
 	if e.side {
-		return s.Transform.(connect.Joining).ApplySide(&s.ctx, 0, &s.record, emit)
+		return s.sides[0].Apply(&s.ctx, &s.record, emit)
 	}
 	return s.Apply(&s.ctx, &s.record, emit)
 }

@@ -8,6 +8,9 @@
 // `connectd new connector NAME` generates a module that does all of this. Package connecttest has
 // acceptance suites for sources, sinks and transforms.
 //
+// A transform needs only [Transform]. It adds [Stateful] to keep state, and [Timed] to set timers. Anything
+// else that it needs or produces, such as further input topics, is a field of its [Declaration].
+//
 // # The path of a record
 //
 // From a source to a topic, in this order:

@@ -115,7 +115,7 @@ type TransformContext struct {
 	// Offline means that the instance only serves to validate its configuration. It will not
 	// process records and must not access other systems.
 	Offline bool
-	// Repartitioned means that the records come from a [Repartitioner] before the transform. Their
+	// Repartitioned means that the records come from a [Repartition] before the transform. Their
 	// times may be ahead of State.StreamTime, which is that of the slowest partition.
 	Repartitioned bool
 }
@@ -280,3 +280,7 @@ var alternatives = map[string]string{
 // AlternativeTo returns a hint what to use instead of a Java class that connectd does not have, or
 // "" if there is none.
 func AlternativeTo(class string) string { return alternatives[class] }
+
+// Closer is implemented by transforms, predicates and converters that hold resources. Close is
+// called once, when the task stops.
+type Closer interface{ Close() error }

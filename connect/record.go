@@ -128,7 +128,7 @@ type Batch struct {
 	// transaction.timeout.ms is committed in parts.
 	EndsTransaction bool
 	// Heartbeat marks a batch whose records only say that the connector is running. It does not count as
-	// input for transforms that wait for a time without records; see [IdleCloser].
+	// input for transforms that wait for a time without records; see [Declaration.CloseAfter].
 	Heartbeat bool
 	// Tag is for the plugin that fills the batch, which can keep there what SourceTask.Position
 	// needs.

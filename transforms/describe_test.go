@@ -31,7 +31,7 @@ func (c *describeCase) run(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := mustBuild(t, c.name, c.props).(connect.StateDescriber)
+	d := connect.DeclarationOf(mustBuild(t, c.name, c.props))
 	got, err := step.State.Describe(d)
 	if err != nil || !slices.Equal(got, c.want) {
 		t.Errorf("%s %v: the state is %v\n%s\nwant\n%s", c.name, c.props, err, strings.Join(got, "\n"), strings.Join(c.want, "\n"))

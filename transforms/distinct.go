@@ -74,10 +74,7 @@ type span struct {
 	record []byte // what is emitted at the end, for keep=last; empty once it was released
 }
 
-var (
-	_ connect.IdleCloser = (*distinct)(nil)
-	_ connect.Releaser   = (*distinct)(nil)
-)
+var _ connect.Timed = (*distinct)(nil)
 
 func newDistinct(t connect.TransformContext) (connect.Transform, error) {
 	c := t.Config
@@ -108,6 +105,22 @@ func (d *distinct) StateSpec() connect.StateSpec {
 		Version:     fmt.Sprintf("distinct/%d group.by=%s id=%s within=%d grace=%d last=%t", distinctVersion, d.Group, d.id.Source(), d.within, d.Grace, d.last),
 		ByRecordKey: d.Group.ByRecordKey(),
 	}
+}
+
+// Declare implements connect.Declarer.
+func (d *distinct) Declare() connect.Declaration {
+	declared := connect.Declaration{
+		GroupedBy:      d.GroupedBy(),
+		AppendStateKey: d.appendStateKey,
+		CloseAfter:     d.CloseIdle,
+		Explanation:    d.explain(),
+		DescribeState:  d.describeState,
+		StateKeys:      d.stateKeys,
+	}
+	if d.last {
+		declared.Release = d.release
+	}
+	return declared
 }
 
 // Apply emits the record if it is the first of its id, or keeps it for later.
@@ -211,11 +224,8 @@ func (d *distinct) emit(c *connect.Context, s span, emit connect.Emit) error {
 	return nil
 }
 
-// Holds implements connect.Releaser.
-func (d *distinct) Holds() bool { return d.last }
-
-// Release implements connect.Releaser. The spans stay, so that no duplicate of their records is emitted.
-func (d *distinct) Release(c *connect.Context, _ int64, key []byte, emit connect.Emit) (bool, error) {
+// release emits the records of keep=last. The spans stay, so that no duplicate of their records is emitted.
+func (d *distinct) release(c *connect.Context, _ int64, key []byte, emit connect.Emit) (bool, error) {
 	d.key = append(d.key[:0], key...)
 	if err := d.load(c); err != nil {
 		return false, err

@@ -10,16 +10,14 @@ import (
 	"github.com/connectd/connectd/internal/statecodec"
 )
 
-var _ connect.StateDescriber = (*distinct)(nil)
-
-// StateKeys returns the ids of a key. If all records are in one group, the key is the id.
-func (d *distinct) StateKeys(key connect.Value) []connect.StateKey {
+// stateKeys returns the ids of a key. If all records are in one group, the key is the id.
+func (d *distinct) stateKeys(key connect.Value) []connect.StateKey {
 	return []connect.StateKey{{Key: statecodec.Append([]byte{stateRecord}, key), Prefix: !d.Group.Single()}}
 }
 
-// DescribeState returns an id, the times of its records that are not duplicates of another one, and the stream time
+// describeState returns an id, the times of its records that are not duplicates of another one, and the stream time
 // until which duplicates are dropped. With keep=last, it adds the values of the records that are emitted then.
-func (d *distinct) DescribeState(c *connect.Context, key, _ []byte) (e connect.StateEntry, ok bool, err error) {
+func (d *distinct) describeState(c *connect.Context, key, _ []byte) (e connect.StateEntry, ok bool, err error) {
 	if key[0] != stateRecord {
 		return e, false, nil
 	}

@@ -10,16 +10,14 @@ import (
 	"github.com/connectd/connectd/transforms/grouped"
 )
 
-// Explain implements connect.Explainer.
-func (f *filter) Explain() string {
+func (f *filter) explain() string {
 	if f.condition == nil {
 		return "drop records"
 	}
 	return "keep records where " + f.condition.Source()
 }
 
-// Explain implements connect.Explainer.
-func (m *mapper) Explain() string {
+func (m *mapper) explain() string {
 	var parts []string
 	for i, p := range []*expr.Program{m.value, m.key, m.timestamp, m.headers} {
 		if p != nil {
@@ -33,8 +31,7 @@ func (m *mapper) Explain() string {
 	return text
 }
 
-// Explain implements connect.Explainer.
-func (m *statefulMap) Explain() string {
+func (m *statefulMap) explain() string {
 	text := fmt.Sprintf("%s, make the state %s and emit %s", m.Group.Each(), m.next.Source(), m.emit.Source())
 	if m.ttl > 0 {
 		text += ", and forget it after " + grouped.Span(m.ttl) + " without a record"
@@ -42,8 +39,7 @@ func (m *statefulMap) Explain() string {
 	return text
 }
 
-// Explain implements connect.Explainer.
-func (d *distinct) Explain() string {
+func (d *distinct) explain() string {
 	which := "the first"
 	if d.last {
 		which = "the last"
@@ -51,13 +47,11 @@ func (d *distinct) Explain() string {
 	return fmt.Sprintf("keep %s record of each %s within %s", which, d.id.Source(), grouped.Span(d.within))
 }
 
-// Explain implements connect.Explainer.
-func (h *hold) Explain() string {
+func (h *hold) explain() string {
 	return "emit only the newest record " + h.Group.Each() + ", " + grouped.Span(h.delay) + " after the first"
 }
 
-// Explain implements connect.Explainer.
-func (r *repartition) Explain() string {
+func (r *repartition) explain() string {
 	if r.Group.Single() {
 		return "bring all records together in one partition"
 	}

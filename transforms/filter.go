@@ -39,6 +39,11 @@ func newFilter(t connect.TransformContext) (connect.Transform, error) {
 	return &filter{condition: p}, nil
 }
 
+// Declare implements connect.Declarer.
+func (f *filter) Declare() connect.Declaration {
+	return connect.Declaration{Explanation: f.explain()}
+}
+
 // Apply emits the record if the condition is true.
 func (f *filter) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
 	if f.condition == nil {

@@ -50,9 +50,8 @@ type hold struct {
 }
 
 var (
-	_       connect.IdleCloser = (*hold)(nil)
-	_       connect.Releaser   = (*hold)(nil)
-	errHold                    = errors.New("hold: the stored record is corrupt")
+	_       connect.Timed = (*hold)(nil)
+	errHold               = errors.New("hold: the stored record is corrupt")
 )
 
 func newHold(t connect.TransformContext) (connect.Transform, error) {
@@ -69,6 +68,18 @@ func newHold(t connect.TransformContext) (connect.Transform, error) {
 func (h *hold) StateSpec() connect.StateSpec {
 	return connect.StateSpec{
 		Version: fmt.Sprintf("hold/%d group.by=%s limited=%t", holdVersion, h.Group, h.most > 0), Ordered: h.most > 0, ByRecordKey: h.Group.ByRecordKey(),
+	}
+}
+
+// Declare implements connect.Declarer.
+func (h *hold) Declare() connect.Declaration {
+	return connect.Declaration{
+		GroupedBy:     h.GroupedBy(),
+		CloseAfter:    h.CloseIdle,
+		Release:       h.releaseEarly,
+		Explanation:   h.explain(),
+		DescribeState: h.describeState,
+		StateKeys:     h.stateKeys,
 	}
 }
 
@@ -112,11 +123,8 @@ func (h *hold) OnTimer(c *connect.Context, at int64, key []byte, emit connect.Em
 	return h.release(c, append([]byte(nil), key...), emit)
 }
 
-// Holds implements connect.Releaser.
-func (h *hold) Holds() bool { return true }
-
-// Release implements connect.Releaser.
-func (h *hold) Release(c *connect.Context, at int64, key []byte, emit connect.Emit) (bool, error) {
+// releaseEarly emits a record before its timer is due.
+func (h *hold) releaseEarly(c *connect.Context, at int64, key []byte, emit connect.Emit) (bool, error) {
 	c.State.DeleteTimer(at, key)
 	return false, h.release(c, key, emit)
 }

@@ -8,15 +8,12 @@ import (
 	"github.com/connectd/connectd/connect"
 )
 
-var _ connect.StateDescriber = (*hold)(nil)
-
-// StateKeys implements connect.StateDescriber.
-func (h *hold) StateKeys(key connect.Value) []connect.StateKey {
+func (h *hold) stateKeys(key connect.Value) []connect.StateKey {
 	return []connect.StateKey{{Key: h.Group.AppendID([]byte{stateRecord}, key)}}
 }
 
-// DescribeState returns a held record, and the stream time at which it is emitted.
-func (h *hold) DescribeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
+// describeState returns a held record, and the stream time at which it is emitted.
+func (h *hold) describeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
 	if key[0] != stateRecord {
 		return e, false, nil
 	}

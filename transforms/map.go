@@ -66,6 +66,11 @@ func newMap(t connect.TransformContext) (connect.Transform, error) {
 	return m, nil
 }
 
+// Declare implements connect.Declarer.
+func (m *mapper) Declare() connect.Declaration {
+	return connect.Declaration{Explanation: m.explain()}
+}
+
 // Apply evaluates all expressions with the original record before it sets any of them.
 func (m *mapper) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
 	m.env.Record, m.env.Arena = r, c.Arena

@@ -4,18 +4,11 @@ package transforms
 
 import "github.com/connectd/connectd/connect"
 
-var (
-	_ connect.Prefetcher = (*statefulMap)(nil)
-	_ connect.Prefetcher = (*distinct)(nil)
-)
-
-// AppendStateKey implements connect.Prefetcher.
-func (m *statefulMap) AppendStateKey(dst []byte, r *connect.Record) []byte {
+func (m *statefulMap) appendStateKey(dst []byte, r *connect.Record) []byte {
 	return m.direct.AppendID(dst, r)
 }
 
-// AppendStateKey implements connect.Prefetcher.
-func (d *distinct) AppendStateKey(dst []byte, r *connect.Record) []byte {
+func (d *distinct) appendStateKey(dst []byte, r *connect.Record) []byte {
 	group := d.directGroup.AppendID(append(dst, stateRecord), r)
 	key := d.directID.AppendID(group, r)
 	if len(group) == len(dst)+1 || len(key) == len(group) {

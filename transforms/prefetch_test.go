@@ -47,7 +47,7 @@ func TestPrefetchedKeysAreThoseThatAreRead(t *testing.T) {
 			tr := mustBuild(t, c.step, c.config)
 			r := rec(t, `"u1"`, `{"type": "order", "user": 7, "id": "i1"}`)
 			r.Timestamp = 1700000001234
-			key := tr.(connect.Prefetcher).AppendStateKey([]byte("before"), &r)
+			key := connect.DeclarationOf(tr).AppendStateKey([]byte("before"), &r)
 			if key = key[len("before"):]; c.unknown != (len(key) == 0) {
 				t.Fatalf("the key is %q", key)
 			}
@@ -62,7 +62,7 @@ func TestPrefetchedKeysAreThoseThatAreRead(t *testing.T) {
 				t.Errorf("the step reads %q and has announced %q", s.key, key)
 			}
 			null := rec(t, `null`, `null`)
-			if key := tr.(connect.Prefetcher).AppendStateKey(nil, &null); len(key) > 0 {
+			if key := connect.DeclarationOf(tr).AppendStateKey(nil, &null); len(key) > 0 {
 				t.Errorf("a record without a group has the key %q", key)
 			}
 		})

@@ -37,7 +37,7 @@ type repartition struct {
 	env        expr.Env
 }
 
-var _ connect.Repartitioner = (*repartition)(nil)
+var _ connect.Stateful = (*repartition)(nil)
 
 func newRepartition(t connect.TransformContext) (connect.Transform, error) {
 	r := &repartition{partitions: int32(t.Config.Int("partitions")), idle: t.Config.Int64("idle.ms")}
@@ -59,11 +59,14 @@ func (r *repartition) StateSpec() connect.StateSpec {
 	return connect.StateSpec{Version: "repartition/1", ByRecordKey: true}
 }
 
-// Partitions implements connect.Repartitioner.
-func (r *repartition) Partitions() int32 { return r.partitions }
-
-// IdleAfter implements connect.Repartitioner.
-func (r *repartition) IdleAfter() int64 { return r.idle }
+// Declare implements connect.Declarer.
+func (r *repartition) Declare() connect.Declaration {
+	return connect.Declaration{
+		GroupedBy:   r.GroupedBy(),
+		Repartition: &connect.Repartition{Partitions: r.partitions, IdleAfter: r.idle},
+		Explanation: r.explain(),
+	}
+}
 
 // Apply emits the record with the key of its group and its event time.
 func (r *repartition) Apply(c *connect.Context, in *connect.Record, emit connect.Emit) error {

@@ -261,7 +261,7 @@ func TestRecordsAfterCloseIdle(t *testing.T) {
 		}
 		config = with(config, fmt.Sprint("close.idle=", least[name]))
 		tr := mustBuild(t, name, config)
-		if got := tr.(connect.IdleCloser).CloseAfter(); got != least[name] {
+		if got := connect.DeclarationOf(tr).CloseAfter; got != least[name] {
 			t.Errorf("it closes after %d", got)
 		}
 		step := connecttest.NewStep(tr)

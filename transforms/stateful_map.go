@@ -74,7 +74,7 @@ type statefulMap struct {
 	buf  []byte
 }
 
-var _ connect.IdleCloser = (*statefulMap)(nil)
+var _ connect.Timed = (*statefulMap)(nil)
 
 func newStatefulMap(t connect.TransformContext) (connect.Transform, error) {
 	c := t.Config
@@ -115,6 +115,18 @@ func (m *statefulMap) StateSpec() connect.StateSpec {
 		by = "group.by=none"
 	}
 	return connect.StateSpec{Version: fmt.Sprintf("statefulmap/%d %s", statefulMapVersion, by), ByRecordKey: m.Group.ByRecordKey()}
+}
+
+// Declare implements connect.Declarer.
+func (m *statefulMap) Declare() connect.Declaration {
+	return connect.Declaration{
+		GroupedBy:      m.GroupedBy(),
+		AppendStateKey: m.appendStateKey,
+		CloseAfter:     m.CloseIdle,
+		Explanation:    m.explain(),
+		DescribeState:  m.describeState,
+		StateKeys:      m.stateKeys,
+	}
 }
 
 // Apply updates the state of the record's group and emits the result.

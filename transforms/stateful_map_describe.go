@@ -7,18 +7,15 @@ import (
 	"github.com/connectd/connectd/internal/statecodec"
 )
 
-var _ connect.StateDescriber = (*statefulMap)(nil)
-
-// StateKeys implements connect.StateDescriber.
-func (m *statefulMap) StateKeys(key connect.Value) []connect.StateKey {
+func (m *statefulMap) stateKeys(key connect.Value) []connect.StateKey {
 	if m.Group.Single() {
 		key = connect.Null()
 	}
 	return []connect.StateKey{{Key: statecodec.Append(nil, key)}}
 }
 
-// DescribeState returns the state of a key, with the times at which it expires and wakes.
-func (m *statefulMap) DescribeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
+// describeState returns the state of a key, with the times at which it expires and wakes.
+func (m *statefulMap) describeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
 	if len(key) > 0 && key[0] == tagTimes {
 		return e, false, nil
 	}

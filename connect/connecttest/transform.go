@@ -30,14 +30,23 @@ type Step struct {
 	TimerErrors []error
 
 	transform connect.Transform
+	declared  connect.Declaration
 	out       []connect.Record
 }
 
-// NewStep returns a Step for transform t with empty state.
+// NewStep returns a Step for transform t with empty state. It panics if the engine would refuse what t declares.
 func NewStep(t connect.Transform) *Step {
-	s := &Step{transform: t, Dropped: map[string]int{}}
+	s := &Step{Dropped: map[string]int{}}
+	s.use(t)
 	s.State = NewState(s.onTimer)
 	return s
+}
+
+func (s *Step) use(t connect.Transform) {
+	s.transform, s.declared = t, connect.DeclarationOf(t)
+	if err := s.declared.Check(t); err != nil {
+		panic(err)
+	}
 }
 
 // Apply processes one record and returns copies of the emitted records, including those of timers,
@@ -46,20 +55,19 @@ func (s *Step) Apply(r connect.Record) ([]connect.Record, error) {
 	return s.apply(func() error { return s.transform.Apply(s.context(), &r, s.emit) })
 }
 
-// ApplySide is Apply for a record of a side input; see [connect.Joining].
+// ApplySide is Apply for a record of a side input; see [connect.Declaration.SideInputs].
 func (s *Step) ApplySide(input int, r connect.Record) ([]connect.Record, error) {
-	return s.apply(func() error { return s.transform.(connect.Joining).ApplySide(s.context(), input, &r, s.emit) })
+	return s.apply(func() error { return s.declared.SideInputs[input].Apply(s.context(), &r, s.emit) })
 }
 
-// Release makes the transform emit the records that it holds back; see [connect.Releaser].
+// Release makes the transform emit the records that it holds back; see [connect.Declaration.Release].
 func (s *Step) Release() ([]connect.Record, error) {
-	r := s.transform.(connect.Releaser)
-	if !r.Holds() {
+	if s.declared.Release == nil {
 		return nil, nil
 	}
 	return s.apply(func() error {
 		for t, ok := s.State.after(timer{at: math.MinInt64}); ok; t, ok = s.State.after(t) {
-			fire, err := r.Release(s.context(), t.at, []byte(t.key), s.emit)
+			fire, err := s.declared.Release(s.context(), t.at, []byte(t.key), s.emit)
 			if err != nil {
 				return err
 			}
@@ -84,7 +92,7 @@ func (s *Step) apply(run func() error) ([]connect.Record, error) {
 
 // Restart replaces the transform by t and keeps the state, like a restart of the task.
 func (s *Step) Restart(t connect.Transform) {
-	s.transform = t
+	s.use(t)
 	s.State = s.State.Restarted(s.onTimer)
 }
 
@@ -286,6 +294,11 @@ type TransformCase struct {
 // ones, and the input must not be modified in place.
 func Transform(t *testing.T, c TransformCase) {
 	t.Helper()
+	first := c.New()
+	declared := connect.DeclarationOf(first)
+	if err := declared.Check(first); err != nil {
+		t.Fatal(err)
+	}
 	want := c.run(t, len(c.Input), plainRun)
 	if len(want) == 0 {
 		t.Fatal("the input produces neither output nor errors, so the suite would test nothing")

@@ -12,16 +12,16 @@ import (
 
 // Describe returns the entries of the state as d describes them: JSON in the order of the stored keys. Use another
 // instance of the transform than that of the Step.
-func (s *State) Describe(d connect.StateDescriber) ([]string, error) {
+func (s *State) Describe(d connect.Declaration) ([]string, error) {
 	return s.describe(d, []connect.StateKey{{Prefix: true}})
 }
 
 // Find is Describe for the entries of one key.
-func (s *State) Find(d connect.StateDescriber, key connect.Value) ([]string, error) {
+func (s *State) Find(d connect.Declaration, key connect.Value) ([]string, error) {
 	return s.describe(d, d.StateKeys(key))
 }
 
-func (s *State) describe(d connect.StateDescriber, keys []connect.StateKey) ([]string, error) {
+func (s *State) describe(d connect.Declaration, keys []connect.StateKey) ([]string, error) {
 	var out []string
 	for _, key := range s.Keys() {
 		if !slices.ContainsFunc(keys, func(k connect.StateKey) bool {

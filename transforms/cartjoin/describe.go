@@ -7,18 +7,15 @@ import (
 	"github.com/connectd/connectd/internal/statecodec"
 )
 
-var _ connect.StateDescriber = (*join)(nil)
-
-// StateKeys implements connect.StateDescriber.
-func (j *join) StateKeys(key connect.Value) []connect.StateKey {
+func (j *join) stateKeys(key connect.Value) []connect.StateKey {
 	if j.owners.field == "" && j.owners.Group.Single() {
 		key = connect.Null()
 	}
 	return []connect.StateKey{{Key: statecodec.AppendKey(nil, key)}}
 }
 
-// DescribeState returns a cart as it is emitted.
-func (j *join) DescribeState(c *connect.Context, key, value []byte) (connect.StateEntry, bool, error) {
+// describeState returns a cart as it is emitted.
+func (j *join) describeState(c *connect.Context, key, value []byte) (connect.StateEntry, bool, error) {
 	user, _, err := statecodec.Read(c.Arena, key)
 	if err != nil {
 		return connect.StateEntry{}, false, err

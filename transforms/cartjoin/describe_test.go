@@ -17,7 +17,7 @@ func TestDescribeState(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := newTransform(t, nil).(connect.StateDescriber)
+	d := connect.DeclarationOf(newTransform(t, nil))
 	want := []string{
 		`{"key":7,"value":{"user_id":7,"paid_order_ids":[],"unpaid_order_ids":["x"]}}`,
 		`{"key":"a","value":{"user_id":"a","paid_order_ids":[2],"unpaid_order_ids":[1]}}`,

@@ -24,8 +24,6 @@ type join struct {
 	schema  outputSchema
 }
 
-var _ connect.Prefetcher = (*join)(nil)
-
 func newJoin(t connect.TransformContext) (connect.Transform, error) {
 	c := t.Config
 	j := &join{
@@ -50,16 +48,14 @@ func (j *join) StateSpec() connect.StateSpec {
 	}
 }
 
-// GroupedBy implements connect.Grouping.
-func (j *join) GroupedBy() string {
+func (j *join) groupedBy() string {
 	if j.owners.field != "" {
 		return "value." + j.owners.field
 	}
 	return j.owners.GroupReader.GroupedBy()
 }
 
-// AppendStateKey implements connect.Prefetcher.
-func (j *join) AppendStateKey(dst []byte, r *connect.Record) []byte {
+func (j *join) appendStateKey(dst []byte, r *connect.Record) []byte {
 	if j.owners.field == "" {
 		return j.owners.direct.AppendID(dst, r)
 	}
@@ -73,6 +69,16 @@ func (j *join) AppendStateKey(dst []byte, r *connect.Record) []byte {
 type event struct {
 	user, id connect.Value
 	payment  bool
+}
+
+// Declare implements connect.Declarer.
+func (j *join) Declare() connect.Declaration {
+	return connect.Declaration{
+		GroupedBy:      j.groupedBy(),
+		AppendStateKey: j.appendStateKey,
+		DescribeState:  j.describeState,
+		StateKeys:      j.stateKeys,
+	}
 }
 
 // Apply updates the user's cart and emits it.

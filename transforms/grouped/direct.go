@@ -5,7 +5,7 @@ package grouped
 import "github.com/connectd/connectd/connect"
 
 // Direct reads a group that is the key of the record or a field of its value, without evaluating an expression. It is for
-// prefetching state, see connect.Prefetcher, so it may miss a group but changes nothing. The zero value reads none.
+// prefetching state, see Declaration.AppendStateKey, so it may miss a group but changes nothing. The zero value reads none.
 type Direct struct {
 	group *Group
 	field string // "" for the key

@@ -54,7 +54,7 @@ func (g *GroupReader) ReadGroup(c *connect.Context, e *expr.Env) (ok bool, err e
 	return true, nil
 }
 
-// GroupedBy implements connect.Grouping for the steps that keep their state by nothing but the group.
+// GroupedBy is connect.Declaration.GroupedBy for the steps that keep their state by nothing but the group.
 func (g *GroupReader) GroupedBy() string {
 	switch field := g.Group.Field(); {
 	case field != "":
@@ -93,7 +93,7 @@ type Reader struct {
 	GroupReader
 	// Grace is grace.ms; without a limit it is longer than any time.
 	Grace int64
-	// CloseIdle is close.idle.ms, which the step sets if it has one.
+	// CloseIdle is close.idle.ms, which the step sets and declares if it has one.
 	CloseIdle int64
 	// Time is that of the record that Read was called with last.
 	Time int64
@@ -161,9 +161,6 @@ func (g *Reader) ReadInTime(c *connect.Context, e *expr.Env) (ok bool, err error
 	}
 	return true, nil
 }
-
-// CloseAfter implements connect.IdleCloser for the steps that use timers.
-func (g *Reader) CloseAfter() int64 { return g.CloseIdle }
 
 // TimeOf returns the event time of a record.
 func (g *Reader) TimeOf(r *connect.Record) (int64, error) { return g.clock.Read(r) }

@@ -7,14 +7,12 @@ import (
 	"github.com/connectd/connectd/internal/statecodec"
 )
 
-var _ connect.StateDescriber = (*joiner)(nil)
-
 // isLookup reports whether a stream is joined with a table.
 func (j *joiner) isLookup() bool { return j.as != asStream && j.input == asStream }
 
-// StateKeys returns the rows of the key in both tables, or the records of the key that wait on both sides. For a stream
+// stateKeys returns the rows of the key in both tables, or the records of the key that wait on both sides. For a stream
 // with a table, it is the row of the table.
-func (j *joiner) StateKeys(k connect.Value) []connect.StateKey {
+func (j *joiner) stateKeys(k connect.Value) []connect.StateKey {
 	leftID := []byte{tagLeft}
 	if !j.Group.Single() {
 		leftID = j.Group.AppendID(leftID, k)
@@ -29,9 +27,9 @@ func (j *joiner) StateKeys(k connect.Value) []connect.StateKey {
 	return []connect.StateKey{{Key: leftID, Prefix: true}, {Key: rightID, Prefix: true}}
 }
 
-// DescribeState returns the side of an entry with the row of the table, or with the records of one time that wait for
+// describeState returns the side of an entry with the row of the table, or with the records of one time that wait for
 // the other side until a stream time.
-func (j *joiner) DescribeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
+func (j *joiner) describeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
 	tag, id := key[0], key[1:]
 	if tag == tagSchema || tag == tagIndex {
 		return e, false, nil

@@ -69,7 +69,7 @@ func TestDescribeState(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			d := build(t, c.props).(connect.StateDescriber)
+			d := connect.DeclarationOf(build(t, c.props))
 			if got, err := step.State.Describe(d); err != nil || !slices.Equal(got, c.want) {
 				t.Errorf("got %v\n%s\nwant\n%s", err, strings.Join(got, "\n"), strings.Join(c.want, "\n"))
 			}

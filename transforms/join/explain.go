@@ -6,8 +6,7 @@ import (
 	"github.com/connectd/connectd/transforms/grouped"
 )
 
-// Explain implements connect.Explainer.
-func (j *joiner) Explain() string {
+func (j *joiner) explain() string {
 	other := "records where " + source(j.isRight)
 	if j.isLeft == nil {
 		other = map[string]string{asStream: "stream ", asTable: "table ", asGlobal: "table "}[j.as] + j.config.String("with")

@@ -43,11 +43,7 @@ type joiner struct {
 	ended   []byte
 }
 
-var (
-	_ connect.IdleCloser = (*joiner)(nil)
-	_ connect.Releaser   = (*joiner)(nil)
-	_ connect.Joining    = (*joiner)(nil)
-)
+var _ connect.Timed = (*joiner)(nil)
 
 func newJoin(t connect.TransformContext) (connect.Transform, error) {
 	c := t.Config
@@ -99,9 +95,9 @@ func (j *joiner) StateSpec() connect.StateSpec {
 	}
 }
 
-// GroupedBy returns on for a stream with a table: the table has its rows by what on refers to. In other joins the
+// groupedBy returns on for a stream with a table: the table has its rows by what on refers to. In other joins the
 // records of the right side would have to be repartitioned as well.
-func (j *joiner) GroupedBy() string {
+func (j *joiner) groupedBy() string {
 	if j.as != asTable || j.input != asStream || j.on == nil || j.withOn != nil || !j.Group.ByRecordKey() {
 		return ""
 	}
@@ -118,8 +114,8 @@ func source(p *expr.Program) string {
 	return p.Source()
 }
 
-// SideInputs is the topic of the right side.
-func (j *joiner) SideInputs() []connect.SideInput {
+// sideInputs is the topic of the right side.
+func (j *joiner) sideInputs() []connect.SideInput {
 	if j.config.IsNull("with") {
 		return nil
 	}
@@ -131,7 +127,25 @@ func (j *joiner) SideInputs() []connect.SideInput {
 	}
 	return []connect.SideInput{{
 		Topic: j.config.String("with"), Table: j.as != asStream, Everywhere: j.as == asGlobal, IdleAfter: j.config.Int64("idle.ms"), Converters: converters,
+		Apply: j.applyRight,
 	}}
+}
+
+// Declare implements connect.Declarer.
+func (j *joiner) Declare() connect.Declaration {
+	declared := connect.Declaration{
+		SideInputs:     j.sideInputs(),
+		GroupedBy:      j.groupedBy(),
+		AppendStateKey: j.appendStateKey,
+		CloseAfter:     j.CloseIdle,
+		Explanation:    j.explain(),
+		DescribeState:  j.describeState,
+		StateKeys:      j.stateKeys,
+	}
+	if j.holds() {
+		declared.Release = j.release
+	}
+	return declared
 }
 
 // Apply handles a record of the left side, or of both if they come in one stream.
@@ -163,8 +177,8 @@ func (j *joiner) Apply(c *connect.Context, r *connect.Record, emit connect.Emit)
 	return nil
 }
 
-// ApplySide handles a record of the right side.
-func (j *joiner) ApplySide(c *connect.Context, _ int, r *connect.Record, emit connect.Emit) error {
+// applyRight handles a record of the right side.
+func (j *joiner) applyRight(c *connect.Context, r *connect.Record, emit connect.Emit) error {
 	return j.apply(c, r, right, emit)
 }
 
@@ -194,16 +208,16 @@ func (j *joiner) OnTimer(c *connect.Context, _ int64, key []byte, emit connect.E
 	return j.expire(c, key, false, emit)
 }
 
-// Holds implements connect.Releaser: records wait for a match that the result does not need, or for a table.
-func (j *joiner) Holds() bool {
+// holds reports whether records wait for a match that the result does not need, or for a table.
+func (j *joiner) holds() bool {
 	if j.as == asStream {
 		return j.pads(left) || j.pads(right)
 	}
 	return j.input == asStream && j.Grace > 0
 }
 
-// Release implements connect.Releaser. Records that have met another one stay, and can meet more.
-func (j *joiner) Release(c *connect.Context, at int64, key []byte, emit connect.Emit) (bool, error) {
+// release ends the wait. Records that have met another one stay, and can meet more.
+func (j *joiner) release(c *connect.Context, at int64, key []byte, emit connect.Emit) (bool, error) {
 	if key[0] == tagWaiting {
 		c.State.DeleteTimer(at, key)
 		return false, j.waited(c, key, emit)

@@ -4,10 +4,8 @@ package join
 
 import "github.com/connectd/connectd/connect"
 
-var _ connect.Prefetcher = (*joiner)(nil)
-
-// AppendStateKey implements connect.Prefetcher for streams that look up the newest row of a table.
-func (j *joiner) AppendStateKey(dst []byte, r *connect.Record) []byte {
+// appendStateKey knows the key for streams that look up the newest row of a table.
+func (j *joiner) appendStateKey(dst []byte, r *connect.Record) []byte {
 	if j.as == asStream || j.input != asStream || j.history != 0 || j.Grace != 0 {
 		return dst
 	}

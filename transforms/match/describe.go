@@ -8,16 +8,13 @@ import (
 	"github.com/connectd/connectd/connect"
 )
 
-var _ connect.StateDescriber = (*matcher)(nil)
-
-// StateKeys implements connect.StateDescriber.
-func (m *matcher) StateKeys(key connect.Value) []connect.StateKey {
+func (m *matcher) stateKeys(key connect.Value) []connect.StateKey {
 	return []connect.StateKey{{Key: m.Group.AppendID([]byte{tagGroup}, key)}}
 }
 
-// DescribeState returns the partial matches of a key, each in the form of the default output, or a record that waits
+// describeState returns the partial matches of a key, each in the form of the default output, or a record that waits
 // for its grace.
-func (m *matcher) DescribeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
+func (m *matcher) describeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
 	tag, id := key[0], key[1:]
 	switch {
 	case tag == tagHeld && len(id) >= 8:

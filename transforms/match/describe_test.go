@@ -28,7 +28,7 @@ func TestDescribeState(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		d := build(t, props).(connect.StateDescriber)
+		d := connect.DeclarationOf(build(t, props))
 		got, err := step.State.Describe(d)
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s with grace %s: got %v\n%s\nwant\n%s", c.events, c.grace, err, strings.Join(got, "\n"), strings.Join(c.want, "\n"))

@@ -8,8 +8,7 @@ import (
 	"github.com/connectd/connectd/transforms/grouped"
 )
 
-// Explain implements connect.Explainer.
-func (m *matcher) Explain() string {
+func (m *matcher) explain() string {
 	var conditions []string
 	for i, p := range m.define {
 		conditions = append(conditions, m.names[i].Str()+" is "+p.Source())

@@ -35,12 +35,9 @@ func (m *matcher) hold(c *connect.Context, r *connect.Record) error {
 	return nil
 }
 
-// Holds implements connect.Releaser. Without a grace, records are held back after a Repartition.
-func (m *matcher) Holds() bool { return true }
-
-// Release implements connect.Releaser. Records can only be matched in their order, so stream time has to pass
+// release ends the grace. Records can only be matched in their order, so stream time has to pass
 // those that are held. Matches that wait for the end of within.ms keep waiting: they are dated at that time.
-func (m *matcher) Release(_ *connect.Context, _ int64, key []byte, _ connect.Emit) (bool, error) {
+func (m *matcher) release(_ *connect.Context, _ int64, key []byte, _ connect.Emit) (bool, error) {
 	return key[0] == tagHeld, nil
 }
 

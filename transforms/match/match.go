@@ -55,10 +55,7 @@ type matcher struct {
 	buf     []byte
 }
 
-var (
-	_ connect.IdleCloser = (*matcher)(nil)
-	_ connect.Releaser   = (*matcher)(nil)
-)
+var _ connect.Timed = (*matcher)(nil)
 
 func newMatch(t connect.TransformContext) (connect.Transform, error) {
 	c := t.Config
@@ -128,6 +125,18 @@ func (m *matcher) StateSpec() connect.StateSpec {
 type event struct {
 	id     []byte // of the group
 	record *connect.Record
+}
+
+// Declare implements connect.Declarer.
+func (m *matcher) Declare() connect.Declaration {
+	return connect.Declaration{
+		GroupedBy:     m.GroupedBy(),
+		CloseAfter:    m.CloseIdle,
+		Release:       m.release, // even without a grace, records are held back after a Repartition
+		Explanation:   m.explain(),
+		DescribeState: m.describeState,
+		StateKeys:     m.stateKeys,
+	}
 }
 
 // Apply matches the record, or lets it wait for earlier ones.

@@ -7,10 +7,8 @@ import (
 	"github.com/connectd/connectd/internal/statecodec"
 )
 
-var _ connect.StateDescriber = (*window)(nil)
-
-// StateKeys takes the key of an output row, which is that of one window, or the key of a group for all its windows.
-func (w *window) StateKeys(key connect.Value) []connect.StateKey {
+// stateKeys takes the key of an output row, which is that of one window, or the key of a group for all its windows.
+func (w *window) stateKeys(key connect.Value) []connect.StateKey {
 	switch start, isRow := key.Get(w.rows.start.Str()); {
 	case w.rows.windowless && w.Group.Single():
 		return []connect.StateKey{{Key: appendKey(nil, nil, 0)}}
@@ -45,8 +43,8 @@ func (o *rows) groupsOf(key connect.Value) (groups []connect.Value) {
 	return append(groups, connect.Map(rest))
 }
 
-// DescribeState returns the row of a window as it would be emitted now.
-func (w *window) DescribeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
+// describeState returns the row of a window as it would be emitted now.
+func (w *window) describeState(c *connect.Context, key, value []byte) (e connect.StateEntry, ok bool, err error) {
 	if key[0] == tagItems {
 		return e, false, nil
 	}

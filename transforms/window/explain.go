@@ -8,8 +8,7 @@ import (
 	"github.com/connectd/connectd/transforms/grouped"
 )
 
-// Explain implements connect.Explainer.
-func (w *window) Explain() string {
+func (w *window) explain() string {
 	var columns []string
 	for _, a := range w.aggregates {
 		columns = append(columns, a.name+" = "+a.fn+"("+a.source+")")

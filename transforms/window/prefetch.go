@@ -4,10 +4,8 @@ package window
 
 import "github.com/connectd/connectd/connect"
 
-var _ connect.Prefetcher = (*window)(nil)
-
-// AppendStateKey implements connect.Prefetcher for tables and for windows of a fixed size, of which it returns the newest.
-func (w *window) AppendStateKey(dst []byte, r *connect.Record) []byte {
+// appendStateKey knows the key for tables and for windows of a fixed size, of which it returns the newest.
+func (w *window) appendStateKey(dst []byte, r *connect.Record) []byte {
 	start := int64(0)
 	switch k := w.kind.(type) {
 	case *total:

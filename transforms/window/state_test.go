@@ -44,7 +44,7 @@ func TestStateHasTheRowsThatWereEmitted(t *testing.T) {
 				}
 			}
 		}
-		d := build(t, "Window", p).(connect.StateDescriber)
+		d := connect.DeclarationOf(build(t, "Window", p))
 		all, err := step.State.Describe(d)
 		if err != nil || len(all) == 0 || len(all) != len(rows) && p["window"] != "count" { // full windows are gone
 			t.Errorf("%v: the state has %d entries, %v; %d rows were emitted", p, len(all), err, len(rows))
@@ -81,7 +81,7 @@ func TestWindowsOfAKey(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := build(t, "Window", p).(connect.StateDescriber)
+	d := connect.DeclarationOf(build(t, "Window", p))
 	for _, c := range []struct {
 		key  connect.Value
 		want int

@@ -35,10 +35,7 @@ type window struct {
 	row   connect.Record
 }
 
-var (
-	_ connect.IdleCloser = (*window)(nil)
-	_ connect.Releaser   = (*window)(nil)
-)
+var _ connect.Timed = (*window)(nil)
 
 // span is one window: its start and its end in milliseconds. Whether the end is part of it
 // depends on the kind.
@@ -140,6 +137,22 @@ func isOrdered(k kind) bool {
 	return false
 }
 
+// Declare implements connect.Declarer.
+func (w *window) Declare() connect.Declaration {
+	declared := connect.Declaration{
+		GroupedBy:      w.GroupedBy(),
+		AppendStateKey: w.appendStateKey,
+		CloseAfter:     w.CloseIdle,
+		Explanation:    w.explain(),
+		DescribeState:  w.describeState,
+		StateKeys:      w.stateKeys,
+	}
+	if w.finals { // final rows wait for the end of their window
+		declared.Release = w.release
+	}
+	return declared
+}
+
 // Apply adds the record to its windows.
 func (w *window) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
 	w.env.Record, w.env.Arena, w.maths.env.Arena = r, c.Arena, c.Arena
@@ -159,11 +172,8 @@ func (w *window) Apply(c *connect.Context, r *connect.Record, emit connect.Emit)
 	return w.kind.apply(w, c, r, emit)
 }
 
-// Holds implements connect.Releaser: final rows wait for the end of their window.
-func (w *window) Holds() bool { return w.finals }
-
-// Release implements connect.Releaser. A window that has emitted its final row is over.
-func (w *window) Release(*connect.Context, int64, []byte, connect.Emit) (bool, error) {
+// release lets the window end. A window that has emitted its final row is over.
+func (w *window) release(*connect.Context, int64, []byte, connect.Emit) (bool, error) {
 	return true, nil
 }
 

@@ -328,7 +328,13 @@ func (b *builder) step(alias string) (step, bool) {
 		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error()})
 		return step{}, false
 	}
-	s := step{alias: alias, class: plugin.Class, transform: t, routes: plugin.Routes, stateName: frame.String(prefix + "state.name"), allowEmpty: frame.String(prefix+StateMissing) == stateEmpty}
+	declared := connect.DeclarationOf(t)
+	if err := declared.Check(t); err != nil {
+		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error(), Hint: "report this to the author of the plugin"})
+		closePart(t, alias, b.o.Log)
+		return step{}, false
+	}
+	s := step{alias: alias, class: plugin.Class, transform: t, declared: declared, routes: plugin.Routes, stateName: frame.String(prefix + "state.name"), allowEmpty: frame.String(prefix+StateMissing) == stateEmpty}
 	s.negate = frame.Bool(prefix + "negate")
 	if name := frame.String(prefix + "predicate"); name != "" {
 		s.predicate, s.predicateClass = b.predicate(prefix+"predicate", name)

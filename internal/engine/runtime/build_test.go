@@ -191,11 +191,13 @@ type (
 	closer struct{ timed }
 )
 
-func (joiner) SideInputs() []connect.SideInput { return []connect.SideInput{{Topic: "users"}} }
+func (j joiner) Declare() connect.Declaration {
+	return connect.Declaration{SideInputs: []connect.SideInput{{Topic: "users", Apply: j.Apply}}}
+}
 
-func (joiner) ApplySide(*connect.Context, int, *connect.Record, connect.Emit) error { return nil }
-
-func (closer) CloseAfter() int64 { return 5000 }
+func (closer) Declare() connect.Declaration {
+	return connect.Declaration{CloseAfter: 5000}
+}
 
 func TestStepsThatSinksCannotHave(t *testing.T) {
 	step := func(class string, s connect.Transform) connect.TransformPlugin {
@@ -217,12 +219,33 @@ func TestStepsThatSinksCannotHave(t *testing.T) {
 	}
 }
 
+// closerWithoutTimers declares what only a timed step can.
+type closerWithoutTimers struct{ stateful }
+
+func (closerWithoutTimers) Declare() connect.Declaration {
+	return connect.Declaration{CloseAfter: 5000}
+}
+
+func TestDeclarationIsChecked(t *testing.T) {
+	plugins := &connect.Plugins{
+		Converters: format.Plugins(),
+		Sources:    []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "In", Config: connect.Define()}, NewTask: func() connect.SourceTask { return nil }}},
+		Transforms: []connect.TransformPlugin{{PluginInfo: connect.PluginInfo{Class: "Close", Config: connect.Define()},
+			New: func(connect.TransformContext) (connect.Transform, error) { return closerWithoutTimers{}, nil }}},
+	}
+	_, err := buildChain(plugins, "x", map[string]string{"name": "x", "connector.class": "In", "transforms": "a", "transforms.a.type": "Close"})
+	var errs connect.ConfigErrors
+	if !errors.As(err, &errs) || len(errs) != 1 || errs[0].Key != "transforms.a.type" || !strings.Contains(errs[0].Rule, "must implement connect.Timed") {
+		t.Errorf("got %v, want an error in transforms.a.type that asks for connect.Timed", err)
+	}
+}
+
 // repartitioner is a step that passes records to another partition.
 type repartitioner struct{ stateful }
 
-func (repartitioner) Partitions() int32 { return 1 }
-
-func (repartitioner) IdleAfter() int64 { return 1000 }
+func (repartitioner) Declare() connect.Declaration {
+	return connect.Declaration{Repartition: &connect.Repartition{Partitions: 1, IdleAfter: 1000}}
+}
 
 func TestRepartitionedIsSetAfterRepartition(t *testing.T) {
 	got := map[string]bool{}

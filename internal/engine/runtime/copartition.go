@@ -73,20 +73,18 @@ func checkSides(ctx context.Context, c *chain, total int32, cluster *kafka.Clust
 	var errs connect.ConfigErrors
 	for i := range c.steps {
 		s := &c.steps[i]
-		if s.joining != nil {
-			for _, side := range s.joining.SideInputs() {
-				n, err := cluster.Refresh(ctx, side.Topic)
-				if errors.Is(err, kafka.ErrUnknownTopic) {
-					continue // the start of the task says so
-				}
-				if err != nil {
-					return errs, err
-				}
-				errs = append(errs, checkSide(s.alias, &topicInput{topic: side.Topic, side: side}, total, n)...)
+		for _, side := range s.declared.SideInputs {
+			n, err := cluster.Refresh(ctx, side.Topic)
+			if errors.Is(err, kafka.ErrUnknownTopic) {
+				continue // the start of the task says so
 			}
+			if err != nil {
+				return errs, err
+			}
+			errs = append(errs, checkSide(s.alias, &topicInput{topic: side.Topic, side: side}, total, n)...)
 		}
-		if s.repartition != nil {
-			total = s.repartition.Partitions()
+		if s.declared.Repartition != nil {
+			total = s.declared.Repartition.Partitions
 		}
 	}
 	return errs, nil

@@ -78,10 +78,7 @@ func (d *dryRun) readSides(ctx context.Context, cluster *kafka.Cluster) error {
 	p := d.r.task.p
 	for i := range p.chain.steps {
 		s := &p.chain.steps[i]
-		if s.joining == nil {
-			continue
-		}
-		for n, side := range s.joining.SideInputs() {
+		for n, side := range s.declared.SideInputs {
 			at := entry{i, n}
 			in := &input{key: p.sideKeys[at], value: p.sideValues[at], header: p.header, serialized: true, entry: at, fromSide: true}
 			if f := p.source; f != nil && f.OutputTopic != nil {

@@ -44,16 +44,14 @@ func Explain(o TaskOptions) ([]StepPlan, error) {
 		if s.stateful >= 0 {
 			plan.Changelog = state.Step{Alias: s.alias, Name: s.stateName}.Changelog(o.Group, o.Connector)
 		}
-		if s.joining != nil {
-			for _, side := range s.joining.SideInputs() {
-				plan.Reads = append(plan.Reads, side.Topic)
-				if side.Table {
-					plan.Tables = append(plan.Tables, side.Topic)
-				}
+		for _, side := range s.declared.SideInputs {
+			plan.Reads = append(plan.Reads, side.Topic)
+			if side.Table {
+				plan.Tables = append(plan.Tables, side.Topic)
 			}
 		}
-		if s.repartition != nil {
-			plan.Repartition, plan.Partitions = state.RepartitionTopic(o.Group, o.Connector, s.alias), s.repartition.Partitions()
+		if s.declared.Repartition != nil {
+			plan.Repartition, plan.Partitions = state.RepartitionTopic(o.Group, o.Connector, s.alias), s.declared.Repartition.Partitions
 		}
 		out = append(out, plan)
 	}
@@ -84,10 +82,8 @@ func Endpoints(plugins *connect.Plugins, config map[string]string) (from, to str
 
 // explainStep returns the sentence of a transform, or else its settings.
 func explainStep(s *step, config map[string]string) string {
-	text := ""
-	if e, ok := s.transform.(connect.Explainer); ok {
-		text = e.Explain()
-	} else {
+	text := s.declared.Explanation
+	if text == "" {
 		props := connect.WithPrefix(config, "transforms."+s.alias+".")
 		var settings []string
 		for _, key := range slices.Sorted(maps.Keys(props)) {

@@ -241,10 +241,9 @@ type joining struct {
 	apply function
 }
 
-func (j joining) SideInputs() []connect.SideInput { return []connect.SideInput{j.side} }
-
-func (j joining) ApplySide(c *connect.Context, _ int, r *connect.Record, emit connect.Emit) error {
-	return j.apply(c, r, emit)
+func (j joining) Declare() connect.Declaration {
+	j.side.Apply = j.apply
+	return connect.Declaration{SideInputs: []connect.SideInput{j.side}}
 }
 
 // store is an OffsetStore with a real topic, for one connector.

@@ -54,7 +54,7 @@ func (p *pipeline) lookAhead(in *input, i int) {
 			}
 		}
 	}
-	if steps := p.chain.steps[in.entry.step:]; len(steps) > 0 && steps[0].prefetcher != nil && p.tables.Memory() > smallState {
+	if steps := p.chain.steps[in.entry.step:]; len(steps) > 0 && steps[0].declared.AppendStateKey != nil && p.tables.Memory() > smallState {
 		a.prefetch(&steps[0], all[i:a.next])
 	}
 }
@@ -64,7 +64,7 @@ func (a *lookahead) prefetch(s *step, records []connect.Record) {
 	n := 0
 	for i := range records {
 		r := &records[i]
-		key := s.prefetcher.AppendStateKey(a.keys[n][:0], r)
+		key := s.declared.AppendStateKey(a.keys[n][:0], r)
 		if len(key) > 0 {
 			a.keys[n] = key
 			n++

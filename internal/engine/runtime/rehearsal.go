@@ -75,10 +75,8 @@ func (r *Rehearsal) Process(ctx context.Context, rec connect.Record) ([]connect.
 func (r *Rehearsal) SideTopics() []string {
 	var all []string
 	for i := range r.p.chain.steps {
-		if j := r.p.chain.steps[i].joining; j != nil {
-			for _, side := range j.SideInputs() {
-				all = append(all, side.Topic)
-			}
+		for _, side := range r.p.chain.steps[i].declared.SideInputs {
+			all = append(all, side.Topic)
 		}
 	}
 	return all
@@ -88,11 +86,9 @@ func (r *Rehearsal) SideTopics() []string {
 func (r *Rehearsal) entries(topic string) []entry {
 	var all []entry
 	for i := range r.p.chain.steps {
-		if j := r.p.chain.steps[i].joining; j != nil {
-			for n, side := range j.SideInputs() {
-				if side.Topic == topic {
-					all = append(all, entry{i, n})
-				}
+		for n, side := range r.p.chain.steps[i].declared.SideInputs {
+			if side.Topic == topic {
+				all = append(all, entry{i, n})
 			}
 		}
 	}

@@ -117,7 +117,7 @@ func (ti *topicInputs) reportTimes(ctx context.Context) error {
 			if int(p) >= len(step.tables) || step.tables[p] == nil {
 				continue
 			}
-			at := reported{step.tables[p].StreamTime(), ti.isIdle(i, p, step.repartition.IdleAfter())}
+			at := reported{step.tables[p].StreamTime(), ti.isIdle(i, p, step.declared.Repartition.IdleAfter)}
 			if old, known := st.reported[p]; known && at == old || at.time == math.MinInt64 && !at.idle {
 				continue
 			}

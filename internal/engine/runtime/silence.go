@@ -11,8 +11,8 @@ import (
 )
 
 // silence is the time for which a task has polled its inputs without getting records. When it has lasted long
-// enough, steps that implement connect.IdleCloser close what is open. Before that, the steps in front of them
-// release the records that they hold back; see connect.Releaser.
+// enough, steps that declare CloseAfter close what is open. Before that, the steps in front of them
+// release the records that they hold back; see connect.Declaration.
 type silence struct {
 	steps []silentStep // those that close or release; usually none
 	since time.Time    // zero after a record
@@ -22,8 +22,8 @@ type silence struct {
 type silentStep struct {
 	step    *step
 	after   time.Duration
-	release connect.Releaser // nil if the step closes
-	done    bool             // in this silence
+	release bool // false if the step closes
+	done    bool // in this silence
 }
 
 // newSilence finds the steps that close or release. None closes before the steps in front of it, or their last
@@ -38,7 +38,7 @@ func newSilence(c *chain) silence {
 			last = max(last, before+time.Duration(after)*time.Millisecond)
 			s.steps = append(s.steps, silentStep{step: st, after: last, release: release})
 		}
-		if st.repartition != nil {
+		if st.declared.Repartition != nil {
 			before = last
 		}
 	}
@@ -47,20 +47,17 @@ func newSilence(c *chain) silence {
 
 // afterSilence returns how long a step waits for records, in milliseconds, before it closes; 0 for any time. A
 // step that releases records waits as long as the next one that closes.
-func (c *chain) afterSilence(i int) (after int64, release connect.Releaser) {
-	if closer, ok := c.steps[i].transform.(connect.IdleCloser); ok && closer.CloseAfter() > 0 {
-		return closer.CloseAfter(), nil
-	}
-	r, ok := c.steps[i].transform.(connect.Releaser)
-	if !ok || !r.Holds() {
-		return 0, nil
+func (c *chain) afterSilence(i int) (after int64, release bool) {
+	own := &c.steps[i].declared
+	if own.CloseAfter > 0 || own.Release == nil {
+		return own.CloseAfter, false
 	}
 	for _, s := range c.steps[i+1:] {
-		if closer, ok := s.transform.(connect.IdleCloser); ok && closer.CloseAfter() > 0 {
-			return closer.CloseAfter(), r
+		if s.declared.CloseAfter > 0 {
+			return s.declared.CloseAfter, true
 		}
 	}
-	return 0, nil
+	return 0, false
 }
 
 // begin restarts the time after the connector was not polled, or could not return the records that it has.
@@ -171,8 +168,8 @@ func (r *sourceRun) closeStep(ctx context.Context, e silentStep) error {
 		err := r.timers(ctx, &in, &b.Batch, int32(p), func(s *step, t *state.Table) {
 			switch {
 			case s != closing:
-			case e.release != nil:
-				r.chain.release(s, t, e.release)
+			case e.release:
+				r.chain.release(s, t)
 			default:
 				t.FireAll()
 			}
@@ -186,13 +183,13 @@ func (r *sourceRun) closeStep(ctx context.Context, e silentStep) error {
 }
 
 // release makes a step emit the records that it holds back.
-func (c *chain) release(s *step, t *state.Table, from connect.Releaser) {
+func (c *chain) release(s *step, t *state.Table) {
 	t.Release(func(at int64, key []byte) (fire bool) {
 		if c.failed != nil {
 			return false
 		}
 		ok := c.runTimer(s, at, key, func() (err error) {
-			fire, err = from.Release(&s.ctx, at, key, s.emitTimer)
+			fire, err = s.declared.Release(&s.ctx, at, key, s.emitTimer)
 			return err
 		})
 		if !ok {

@@ -16,7 +16,9 @@ import (
 // idleCloser is a timed transform that closes after ten minutes without records.
 type idleCloser struct{ timed }
 
-func (idleCloser) CloseAfter() int64 { return (10 * time.Minute).Milliseconds() }
+func (idleCloser) Declare() connect.Declaration {
+	return connect.Declaration{CloseAfter: (10 * time.Minute).Milliseconds()}
+}
 
 // silenceHarness has a task whose clock a test can set forward. Its transform passes records on and sets a
 // timer for each, which emits the value with "closed-" before it.
@@ -148,7 +150,9 @@ type releasing struct {
 	topic string
 }
 
-func (releasing) Holds() bool { return true }
+func (s releasing) Declare() connect.Declaration {
+	return connect.Declaration{Release: s.Release}
+}
 
 func (s releasing) Release(c *connect.Context, _ int64, key []byte, emit connect.Emit) (bool, error) {
 	if string(key) == "bad" {

@@ -123,9 +123,9 @@ func (t *Task) ReadState(ctx context.Context, q StateQuery, fn func(StateEntry) 
 }
 
 // describer creates another instance of a transform, since that of the chain belongs to the pipeline.
-func (t *Task) describer(s *step) (connect.StateDescriber, func(), error) {
-	if _, able := s.transform.(connect.StateDescriber); !able {
-		return byteDescriber{}, func() {}, nil
+func (t *Task) describer(s *step) (*connect.Declaration, func(), error) {
+	if s.declared.DescribeState == nil {
+		return &connect.Declaration{DescribeState: describeBytes, StateKeys: byteKeys}, func() {}, nil
 	}
 	o := t.o
 	o.Log = slog.New(slog.DiscardHandler)
@@ -136,12 +136,11 @@ func (t *Task) describer(s *step) (connect.StateDescriber, func(), error) {
 		closePart(fresh.transform, s.alias, o.Log)
 		closePart(fresh.predicate, s.alias, o.Log)
 	}
-	d, able := fresh.transform.(connect.StateDescriber)
-	if !able {
+	if fresh.declared.DescribeState == nil {
 		release()
 		return nil, nil, fmt.Errorf("create transform %s to read its state: %w", s.alias, b.errs.OrNil())
 	}
-	return d, release, nil
+	return &fresh.declared, release, nil
 }
 
 // stateReader runs one query.
@@ -150,7 +149,7 @@ type stateReader struct {
 	tables    *state.Tables
 	step      string
 	q         StateQuery
-	describer connect.StateDescriber
+	describer *connect.Declaration
 	fn        func(StateEntry) bool
 
 	arena     connect.Arena
@@ -263,16 +262,13 @@ func (r *stateReader) visit(key []byte) (found bool, err error) {
 	return true, nil
 }
 
-// byteDescriber shows the state of transforms that cannot describe it.
-type byteDescriber struct{ connect.Stateful }
-
-// DescribeState implements connect.StateDescriber.
-func (byteDescriber) DescribeState(c *connect.Context, key, value []byte) (connect.StateEntry, bool, error) {
+// describeBytes shows the state of transforms that cannot describe it.
+func describeBytes(c *connect.Context, key, value []byte) (connect.StateEntry, bool, error) {
 	return connect.StateEntry{Key: connect.Bytes(c.Arena.Copy(key)), Members: []connect.MapEntry{connect.Member("value", connect.Bytes(c.Arena.Copy(value)))}}, true, nil
 }
 
-// StateKeys implements connect.StateDescriber.
-func (byteDescriber) StateKeys(key connect.Value) []connect.StateKey {
+// byteKeys finds a key in such state.
+func byteKeys(key connect.Value) []connect.StateKey {
 	if k := key.Kind(); k != connect.KindString && k != connect.KindBytes {
 		return nil
 	}

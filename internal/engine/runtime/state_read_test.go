@@ -18,6 +18,10 @@ import (
 // readable is sum with a state that can describe itself. The time of an entry is its sum.
 type readable struct{ stateful }
 
+func (r readable) Declare() connect.Declaration {
+	return connect.Declaration{DescribeState: r.DescribeState, StateKeys: r.StateKeys}
+}
+
 func (readable) StateKeys(key connect.Value) []connect.StateKey {
 	if text, found := strings.CutSuffix(key.Str(), "*"); found {
 		return []connect.StateKey{{Key: []byte(text), Prefix: true}}

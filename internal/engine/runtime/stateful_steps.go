@@ -44,8 +44,8 @@ func (c *chain) totals(total int32) []int32 {
 		if s.stateful >= 0 {
 			out = append(out, total)
 		}
-		if s.repartition != nil {
-			total = s.repartition.Partitions()
+		if s.declared.Repartition != nil {
+			total = s.declared.Repartition.Partitions
 		}
 	}
 	return out

@@ -100,13 +100,10 @@ func (r *sourceRun) newTopicInputs(cluster *kafka.Cluster) *topicInputs {
 	ti.stages = append(ti.stages, first)
 	for i := range r.chain.steps {
 		s := &r.chain.steps[i]
-		if s.repartition != nil {
+		if s.declared.Repartition != nil {
 			ti.addStage(i, s)
 		}
-		if s.joining == nil {
-			continue
-		}
-		for n, side := range s.joining.SideInputs() {
+		for n, side := range s.declared.SideInputs {
 			if st := ti.stages[s.stage]; st.keys == nil && !side.Everywhere {
 				keys := r.t.p.sideKeys[entry{i, n}]
 				st.keys, st.keysOf = &keys, side.Topic
@@ -132,7 +129,7 @@ func (ti *topicInputs) addStage(i int, s *step) {
 	t := ti.r.t
 	topic := state.RepartitionTopic(t.o.Group, t.o.Connector, s.alias)
 	next := &stage{
-		step: i + 1, topic: topic, target: internalPrefix + topic, total: s.repartition.Partitions(),
+		step: i + 1, topic: topic, target: internalPrefix + topic, total: s.declared.Repartition.Partitions,
 		times: map[int32]*partitionTimes{}, seen: map[int32]time.Time{}, reported: map[int32]reported{},
 	}
 	for p := range next.total {
@@ -328,7 +325,7 @@ func (ti *topicInputs) openPartition(ctx context.Context, in *topicInput, task, 
 	if in.side.Topic == "" {
 		times, _ := stored[0].Get("times")
 		known, st := parseTimes(times.Str(), ti.stages[in.stage-1].total), ti.stages[in.stage]
-		known.after = time.Duration(ti.r.chain.steps[st.step-1].repartition.IdleAfter()) * time.Millisecond
+		known.after = time.Duration(ti.r.chain.steps[st.step-1].declared.Repartition.IdleAfter) * time.Millisecond
 		known.doubtful, st.times[partition] = ti.r.t.o.Now().Add(known.after), known
 	}
 	tp.OrderedPartition = ti.fetcher.Add(group(in.stage, task), at, ends[partition])
@@ -459,10 +456,7 @@ func (b *builder) sideConverters() {
 		if b.p.source == nil && !b.checkSinkStep(s) {
 			return
 		}
-		if s.joining == nil {
-			continue
-		}
-		for n, side := range s.joining.SideInputs() {
+		for n, side := range s.declared.SideInputs {
 			if side.IdleAfter > 0 && s.stage > 0 {
 				b.fail(connect.ConfigError{Key: "transforms." + s.alias + ".idle.ms", Value: strconv.FormatInt(side.IdleAfter, 10), Rule: "means nothing after a Repartition step, which reports the time of its input", Hint: "set idle.ms of the Repartition step"})
 			}
@@ -475,13 +469,13 @@ func (b *builder) sideConverters() {
 // checkSinkStep refuses steps of a sink that only sources can have.
 func (b *builder) checkSinkStep(s *step) bool {
 	prefix := "transforms." + s.alias + "."
-	if s.joining != nil || s.repartition != nil {
+	if len(s.declared.SideInputs) > 0 || s.declared.Repartition != nil {
 		b.fail(connect.ConfigError{Key: prefix + "type", Value: s.class, Rule: "it reads a further topic, which only source connectors can",
 			Hint: "use a KafkaSource connector for the join, and let the sink read its result"})
 		return false
 	}
-	if c, ok := s.transform.(connect.IdleCloser); ok && c.CloseAfter() > 0 {
-		b.fail(connect.ConfigError{Key: prefix + "close.idle.ms", Value: strconv.FormatInt(c.CloseAfter(), 10), Rule: "only source connectors notice that no records come",
+	if after := s.declared.CloseAfter; after > 0 {
+		b.fail(connect.ConfigError{Key: prefix + "close.idle.ms", Value: strconv.FormatInt(after, 10), Rule: "only source connectors notice that no records come",
 			Hint: "use a KafkaSource connector for this step, and let the sink read its result"})
 		return false
 	}

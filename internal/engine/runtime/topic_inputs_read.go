@@ -23,10 +23,10 @@ func (c *chain) orderWait(maxIdle time.Duration) time.Duration {
 	wait := time.Duration(0)
 	for i := range c.steps {
 		s := &c.steps[i]
-		if s.joining == nil || s.stage > 0 {
+		if s.stage > 0 {
 			continue
 		}
-		for _, side := range s.joining.SideInputs() {
+		for _, side := range s.declared.SideInputs {
 			if own := time.Duration(side.IdleAfter) * time.Millisecond; own > 0 {
 				wait = max(wait, own)
 			} else {

@@ -30,12 +30,12 @@ func ResetTopicInputs(ctx context.Context, o TaskOptions, cluster *kafka.Cluster
 	var out []connect.Position
 	for i := range c.steps {
 		s := &c.steps[i]
-		if s.joining != nil && (only == "" || only == s.alias) {
-			for _, side := range s.joining.SideInputs() {
+		if only == "" || only == s.alias {
+			for _, side := range s.declared.SideInputs {
 				tables[input{s.stateID(), side.Topic}] = side.Table
 			}
 		}
-		if s.repartition == nil || !all {
+		if s.declared.Repartition == nil || !all {
 			continue
 		}
 		ends, err := skipRepartitioned(ctx, cluster, state.RepartitionTopic(o.Group, o.Connector, s.alias))

@@ -33,13 +33,11 @@ type step struct {
 	index                   int  // in the chain
 	allowEmpty              bool // may start without state although there are offsets
 	transform               connect.Transform
+	declared                connect.Declaration
 	timed                   connect.Timed // nil if it sets no timers
 	spec                    connect.StateSpec
-	stateful                int                   // number among the stateful steps; -1 for none
-	stage                   int                   // see stage
-	repartition             connect.Repartitioner // nil if the next step is in the same stage
-	joining                 connect.Joining       // nil if it has no side inputs
-	prefetcher              connect.Prefetcher    // nil if its state cannot be prefetched
+	stateful                int // number among the stateful steps; -1 for none
+	stage                   int // see stage
 	predicate               connect.Predicate
 	predicateClass          string
 	negate                  bool
@@ -96,7 +94,7 @@ func (c *chain) begin(p *pipeline) {
 			c.pass(i+1, r)
 			c.running = i
 		}
-		if s.repartition != nil {
+		if s.declared.Repartition != nil {
 			s.emit = func(r *connect.Record) { c.passOn(i, r) }
 		}
 		s.emitTimer = func(r *connect.Record) { c.passTimer(i+1, r) }
@@ -153,32 +151,22 @@ func (c *chain) add(s step) {
 		s.spec, s.stateful = st.StateSpec(), len(c.stateSteps())
 	}
 	s.timed, _ = s.transform.(connect.Timed)
-	s.repartition, _ = s.transform.(connect.Repartitioner)
-	s.prefetcher, _ = s.transform.(connect.Prefetcher)
-	if j, ok := s.transform.(connect.Joining); ok && len(j.SideInputs()) > 0 {
-		s.joining = j
-	}
 	if n := len(c.steps); n > 0 {
 		s.stage = c.steps[n-1].stage
-		if c.steps[n-1].repartition != nil {
+		if c.steps[n-1].declared.Repartition != nil {
 			s.stage++
-			s.spec.ByRecordKey = s.spec.ByRecordKey || haveSameGroups(c.steps[n-1].transform, s.transform)
+			// Are the records that the step before brings together the groups of this one?
+			sameGroups := s.declared.GroupedBy != "" && s.declared.GroupedBy == c.steps[n-1].declared.GroupedBy
+			s.spec.ByRecordKey = s.spec.ByRecordKey || sameGroups
 		}
 	}
 	c.steps = append(c.steps, s)
 }
 
-// haveSameGroups reports whether the records that one step brings together are the groups of the next.
-func haveSameGroups(a, b connect.Transform) bool {
-	before, ok := a.(connect.Grouping)
-	after, too := b.(connect.Grouping)
-	return ok && too && after.GroupedBy() != "" && before.GroupedBy() == after.GroupedBy()
-}
-
-// repartitions reports whether any step is a Repartitioner. Unlike most of the chain, it may be called while the task runs.
+// repartitions reports whether any step repartitions. Unlike most of the chain, it may be called while the task runs.
 func (c *chain) repartitions() bool {
 	for i := range c.steps {
-		if c.steps[i].repartition != nil {
+		if c.steps[i].declared.Repartition != nil {
 			return true
 		}
 	}
@@ -250,7 +238,7 @@ func (c *chain) run(at entry, r *connect.Record) *failure {
 	if c.trace != nil {
 		c.trace.Reach(at.step, r)
 	}
-	if err := c.call(s, func() error { return s.joining.ApplySide(&s.ctx, at.side, r, s.emit) }); err != nil {
+	if err := c.call(s, func() error { return s.declared.SideInputs[at.side].Apply(&s.ctx, r, s.emit) }); err != nil {
 		c.failAt(at.step, err)
 	}
 	c.timing = false
@@ -266,7 +254,7 @@ func (c *chain) stageOf(step int) int {
 		return c.steps[step].stage
 	}
 	last := &c.steps[len(c.steps)-1]
-	if last.repartition != nil {
+	if last.declared.Repartition != nil {
 		return last.stage + 1
 	}
 	return last.stage

@@ -98,7 +98,7 @@ func Run(b *testing.B, t connect.Timed, records []connect.Record) {
 			b.Fatal(err)
 		}
 	}
-	side, _ := t.(connect.Joining)
+	sides := connect.DeclarationOf(t).SideInputs
 	b.ReportAllocs()
 	b.ResetTimer()
 	var r connect.Record
@@ -110,7 +110,7 @@ func Run(b *testing.B, t connect.Timed, records []connect.Record) {
 		r.Timestamp = int64(i)
 		var err error
 		if r.Topic == "right" {
-			err = side.ApplySide(c, 0, &r, emit)
+			err = sides[0].Apply(c, &r, emit)
 		} else {
 			err = t.Apply(c, &r, emit)
 		}
