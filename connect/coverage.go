@@ -20,8 +20,8 @@ const (
 // TableCoverage is the coverage of one table.
 type TableCoverage struct {
 	Table string `json:"table"`
-	// Topic is the topic before transforms.
-	Topic    string   `json:"topic"`
+	// Topic is "" if transforms choose the topics.
+	Topic    string   `json:"topic,omitempty"`
 	Coverage Coverage `json:"coverage"`
 	// Reasons are the kinds of the warnings that make it incomplete.
 	Reasons []string `json:"reasons,omitempty"`

@@ -82,6 +82,9 @@ type SourcePlugin struct {
 	// UsesConverters means that the task supplies raw bytes in Record.RawKey and RawValue, which
 	// the engine deserializes with source.key.converter and source.value.converter.
 	UsesConverters bool
+	// OriginKey is the setting that names where the records come from, such as topic.prefix; "" for none. The worker then
+	// remembers the topics of each origin, also after connectors and offsets are deleted, for SourceTaskContext.EarlierTopics.
+	OriginKey string
 }
 
 // OffsetTranslator returns the offset that a record has on another cluster, and whether its topic exists there.

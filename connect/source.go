@@ -70,6 +70,9 @@ type SourceTaskContext struct {
 	// AllOffsets returns all committed source offsets of the connector, for tasks that cannot
 	// construct the source partition that they are looking for.
 	AllOffsets func(ctx context.Context) ([]Position, error)
+	// EarlierTopics returns the topics, after transforms, to which connectors with this name or this origin have written
+	// or begun to write: see SourcePlugin.OriginKey. They may have been deleted since. It is nil without an OriginKey.
+	EarlierTopics func() []string
 	// TimeOrder is set if transforms keep state, since their results depend on the order of records. A
 	// task that reads several inputs of one task partition, such as topics, then returns their records in
 	// the order of timestamps: it waits for those that an input already has, and for others up to MaxIdle.

@@ -58,6 +58,8 @@ type TaskOptions struct {
 	// OnTopic is called with the topics that the task reads or writes, repeatedly while there are
 	// records, on goroutines of the task; nil for none.
 	OnTopic func(topic string)
+	// EarlierTopics is that of connect.SourceTaskContext.
+	EarlierTopics func() []string
 	// OnRunning is called once, when the task has started the plugin and is about to read the first
 	// record; nil for none.
 	OnRunning func()

@@ -163,7 +163,7 @@ func (r *sourceRun) startTask(ctx context.Context, task connect.SourceTask) erro
 		Connector: o.Connector, Task: o.Task, Config: r.t.p.plugin, Log: o.Log, Warnings: o.warnings, Kafka: o.Worker.Common, Converters: o.Worker.Converters, KeyConverter: r.t.p.key.Converter,
 		Offsets: offsets.get, AllOffsets: offsets.all, TimeOrder: r.chain.stateful(), MaxIdle: r.t.p.framework.Millis(keyMaxIdle),
 		AtLeastOnce: !r.t.transactional(), Identity: o.Worker.ClusterID + "/" + r.t.transactionalID(), Confirm: o.MayWrite,
-		MemoryLimit: r.t.fetchMemory(),
+		MemoryLimit: r.t.fetchMemory(), EarlierTopics: o.EarlierTopics,
 	})
 }
 

@@ -44,6 +44,7 @@ type Statuses interface {
 	Connector(name string) (topics.InstanceStatus, bool)
 	Tasks(name string) map[int]topics.InstanceStatus
 	Topics(connector string) []string
+	TopicsOf(o topics.Origin) []string
 	HasTopic(connector, topic string) bool
 	PutConnector(ctx context.Context, name string, st topics.InstanceStatus) error
 	PutTask(ctx context.Context, name string, task int, st topics.InstanceStatus) error

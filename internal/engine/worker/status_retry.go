@@ -51,7 +51,7 @@ func (c *connector) deferWrite(what string, write func(context.Context) error) {
 // retryWrites retries pending status updates.
 func (c *connector) retryWrites() {
 	for _, use := range c.w.takeUses(c) {
-		c.deferWrite("topic "+use.Topic, func(ctx context.Context) error { return c.w.status.PutTopic(ctx, use) })
+		c.deferWrite("topic "+use.Topic+" of "+use.Connector, func(ctx context.Context) error { return c.w.status.PutTopic(ctx, use) })
 	}
 	now := c.w.o.Now()
 	if now.Before(c.pending.due) {
@@ -85,10 +85,10 @@ func (c *connector) deferTopicUse(use topics.TopicUse) {
 }
 
 // isDeferred reports whether the use of a topic waits to be written.
-func (c *connector) isDeferred(topic string) bool {
+func (c *connector) isDeferred(user, topic string) bool {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
-	return slices.ContainsFunc(c.uses, func(u topics.TopicUse) bool { return u.Topic == topic })
+	return slices.ContainsFunc(c.uses, func(u topics.TopicUse) bool { return u.Connector == user && u.Topic == topic })
 }
 
 // takeUses returns and removes the topic uses that could not be written.

@@ -118,6 +118,7 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 	if c.w.o.Metrics != nil {
 		o.Metrics = c.w.o.Metrics.Task(c.name, t.id)
 	}
+	c.trackOrigin(&o)
 	if t.id == 0 {
 		o.Warnings = c.set.ignored
 	}
@@ -140,10 +141,30 @@ func stateName(connector string) string {
 
 // useTopic records that the connector uses a topic, unless it is recorded already.
 func (c *connector) useTopic(topic string, id int) {
-	if !c.w.o.Tracking || c.w.status.HasTopic(c.name, topic) || c.isDeferred(topic) {
+	if c.w.o.Tracking {
+		c.recordUse(c.name, topic, id)
+	}
+}
+
+// trackOrigin lets a source with an origin record its topics under that too, and read those of its predecessors.
+func (c *connector) trackOrigin(o *runtime.TaskOptions) {
+	p := o.Plugins.Source(o.Config["connector.class"])
+	if p == nil || p.OriginKey == "" {
 		return
 	}
-	use := topics.TopicUse{Topic: topic, Connector: c.name, Task: id, Discovered: c.w.o.Now().UnixMilli()}
+	origin, id := topics.OriginOf(c.name, p.Class, o.Config[p.OriginKey]), o.Task
+	o.EarlierTopics = func() []string { return c.w.status.TopicsOf(origin) }
+	o.OnTopic = func(topic string) {
+		c.recordUse(string(origin), topic, id)
+		c.useTopic(topic, id)
+	}
+}
+
+func (c *connector) recordUse(user, topic string, id int) {
+	if c.w.status.HasTopic(user, topic) || c.isDeferred(user, topic) {
+		return
+	}
+	use := topics.TopicUse{Topic: topic, Connector: user, Task: id, Discovered: c.w.o.Now().UnixMilli()}
 	if err := c.w.status.PutTopic(c.ctx, use); err != nil {
 		c.deferTopicUse(use)
 	}
