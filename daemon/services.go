@@ -33,7 +33,7 @@ func (s *Services) Clusters() *kafka.Clusters { return s.clusters }
 // schema registry. A worker needs at least the JSON converter, which is the default.
 func (s *Services) Converters() []connect.ConverterPlugin {
 	all := format.Plugins(
-		avro.Plugin(avro.PluginOptions{Open: s.open(registry.Avro), DefaultURL: s.schemas.URL()}),
+		avro.Plugin(registered.Options{Open: s.open(registry.Avro), DefaultURL: s.schemas.URL()}),
 		jsonschema.Plugin(registered.Options{Open: s.open(registry.JSON), DefaultURL: s.schemas.URL()}),
 		protobuf.Plugin(registered.Options{Open: s.open(registry.Protobuf), DefaultURL: s.schemas.URL()}),
 	)

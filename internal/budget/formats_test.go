@@ -125,7 +125,7 @@ func (b *bench) register(f formatCase, query, text string) (id int, answer strin
 func (b *bench) converter(f formatCase, props map[string]string) connect.Converter {
 	open := func(props map[string]string) (registered.Registry, error) { return registry.Open(f.kind, props) }
 	return b.create(map[registry.Type]connect.ConverterPlugin{
-		registry.Avro:     avro.Plugin(avro.PluginOptions{Open: open, DefaultURL: b.url}),
+		registry.Avro:     avro.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
 		registry.JSON:     jsonschema.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
 		registry.Protobuf: protobuf.Plugin(registered.Options{Open: open, DefaultURL: b.url}),
 	}[f.kind], props)

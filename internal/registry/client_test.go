@@ -19,13 +19,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
-var _ avro.Registry = (*registry.Client)(nil)
+var _ registered.Registry = (*registry.Client)(nil)
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -42,7 +42,7 @@ func TestSecureBrokerAndRegistry(t *testing.T) {
 			open := func(props map[string]string) (registered.Registry, error) {
 				return s.Registry.Client(registry.Avro, props)
 			}
-			return &connect.Plugins{Sources: []connect.SourcePlugin{file.SourcePlugin()}, Converters: format.Plugins(avro.Plugin(avro.PluginOptions{Open: open, DefaultURL: s.Registry.URL()}))}
+			return &connect.Plugins{Sources: []connect.SourcePlugin{file.SourcePlugin()}, Converters: format.Plugins(avro.Plugin(registered.Options{Open: open, DefaultURL: s.Registry.URL()}))}
 		},
 		log: slog.New(slog.DiscardHandler), levels: &rest.Levels{}, out: io.Discard, warnings: connect.NewWarnings(slog.New(slog.DiscardHandler)),
 	}

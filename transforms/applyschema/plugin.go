@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/textfile"
 )
@@ -156,7 +156,7 @@ func (s *step) load(t connect.TransformContext, find Subjects, timeout time.Dura
 	if err != nil {
 		return err
 	}
-	options := avro.DefaultDataOptions()
+	options := avrodata.DefaultOptions()
 	if s.schema, err = options.ToConnect(a, 0); err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func newFlakyRegistry(t *testing.T) *flakyRegistry {
 		return func(props map[string]string) (registered.Registry, error) { return registry.Open(kind, props) }
 	}
 	f.converters = []connect.ConverterPlugin{
-		avro.Plugin(avro.PluginOptions{Open: open(registry.Avro), DefaultURL: listener.URL}),
+		avro.Plugin(registered.Options{Open: open(registry.Avro), DefaultURL: listener.URL}),
 		jsonschema.Plugin(registered.Options{Open: open(registry.JSON), DefaultURL: listener.URL}),
 		protobuf.Plugin(registered.Options{Open: open(registry.Protobuf), DefaultURL: listener.URL}),
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
 // apicurioHeaders are the headers in which the serializers of Apicurio Registry 2 and 3 send the
@@ -24,14 +25,20 @@ var (
 // as all other serializers do.
 const fiveBytes = "apicurio.registry.headers.enabled=false, apicurio.registry.as-confluent=true and apicurio.registry.use-id=contentId"
 
-var _ connect.HeaderAwareConverter = (*Converter)(nil)
+// converter is the AvroConverter: a registered.Converter that also knows these headers.
+type converter struct {
+	*registered.Converter
+	key bool
+}
+
+var _ connect.HeaderAwareConverter = (*converter)(nil)
 
 // ToConnectWithHeaders reads a message whose schema ID is in Apicurio's headers, and any other like
 // ToConnect. The registry API that we use identifies schemas by content ID. A global ID could match
 // another schema there, so it is rejected.
-func (c *Converter) ToConnectWithHeaders(a *connect.Arena, topic string, header func(name string) []byte, data []byte) (*connect.Schema, connect.Value, error) {
+func (c *converter) ToConnectWithHeaders(a *connect.Arena, topic string, header func(name string) []byte, data []byte) (*connect.Schema, connect.Value, error) {
 	names := &apicurioValue
-	if c.Key {
+	if c.key {
 		names = &apicurioKey
 	}
 	content := header(names.content)
@@ -43,7 +50,7 @@ func (c *Converter) ToConnectWithHeaders(a *connect.Arena, topic string, header 
 	case len(content) != 8 || binary.BigEndian.Uint64(content) > math.MaxInt32:
 		return nil, connect.Null(), readError(topic, fmt.Errorf("the header %s holds no id of 8 bytes", names.content))
 	}
-	s, v, err := c.read(a, readKey{topic, uint32(binary.BigEndian.Uint64(content))}, data)
+	s, v, err := c.Read(a, topic, uint32(binary.BigEndian.Uint64(content)), data)
 	if err != nil && !connect.IsRetriable(err) && !connect.IsFatal(err) {
 		err = fmt.Errorf("%w (the schema is named by the header %s; if the registry does not know it, write with %s)", err, names.content, fiveBytes)
 	}

@@ -18,7 +18,7 @@ func TestSchemaIDsInTheHeadersOfApicurio(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, id := message[headerSize:], binary.BigEndian.AppendUint64(nil, uint64(binary.BigEndian.Uint32(message[1:])))
+	body, id := message[5:], binary.BigEndian.AppendUint64(nil, uint64(binary.BigEndian.Uint32(message[1:])))
 	for name, tc := range map[string]struct {
 		header string
 		id     []byte

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/hamba/avro/v2"
+
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 )
 
 // order is a record as change events have them: 12 fields, one of them nested, one a
@@ -29,7 +31,7 @@ const benchBatch = 1000
 func orderPlans(tb testing.TB) (encoder, *decodePlan, connect.Value, []byte) {
 	tb.Helper()
 	a := parse(tb, order(tb))
-	o := DefaultDataOptions()
+	o := avrodata.DefaultOptions()
 	s, err := o.ToConnect(a, 1)
 	if err != nil {
 		tb.Fatal(err)

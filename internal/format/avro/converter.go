@@ -3,78 +3,222 @@
 package avro
 
 import (
-	"io"
-	"time"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
-// Converter is the AvroConverter. A message is a zero byte, the schema ID in four bytes, and the
-// Avro data. The registry is asked once per schema, not per record. It must not be used
-// concurrently.
-type Converter struct {
-	settings
-	registry Registry
-	now      func() time.Time
+// Plugin declares the AvroConverter.
+func Plugin(o registered.Options) connect.ConverterPlugin {
+	o.Keys = append(dataKeys(), readKeys()...)
+	plugin := registered.Plugin("io.confluent.connect.avro.AvroConverter", "avro", "Avro, under schemas of a schema registry.", o)
+	plugin.New = func(c connect.ConverterContext) (connect.Converter, error) {
+		own, err := newSettings(c.Config)
+		if err != nil {
+			return nil, err
+		}
+		inner, err := o.NewConverter(c, func(s *registered.Settings, r registered.Registry) registered.Planner {
+			if s.UseLatest && c.Config.String(keyReaderSchema) == "" {
+				own.reader.latest = true // as Confluent's deserializer does
+			}
+			return &registryPlanner{Settings: s, settings: own, registry: r}
+		})
+		if err != nil {
+			return nil, err
+		}
+		return &converter{inner, c.Key}, nil
+	}
+	return plugin
+}
 
-	writes   *registered.Cache[writeKey, *writing]
-	targets  *registered.Cache[targetKey, *target]
-	reads    *registered.Cache[readKey, *reading]
-	lastTo   writeKey
-	writing  *writing
-	lastFrom readKey
-	reading  *reading
+// registryPlanner gets schemas from the registry, and compiles their plans for a registered.Converter.
+type registryPlanner struct {
+	*registered.Settings
+	settings
+	registry registered.Registry
 	cursor   cursor
 	out      connect.Value // what is being decoded, so that it need not be allocated
 }
 
-const (
-	magic      = 0
-	headerSize = 5
+// EncodesNull is false: null has no bytes, unless the schema forbids it.
+func (*registryPlanner) EncodesNull() bool { return false }
 
-	// refusalTime is how long an error of the registry is cached, so that many invalid records do
-	// not cause as many requests.
-	refusalTime = 5 * time.Second
-)
-
-func newConverter(r Registry, s settings) *Converter {
-	return &Converter{
-		settings: s, registry: r, now: time.Now,
-		writes:  registered.NewCache[writeKey, *writing](s.CacheSize),
-		targets: registered.NewCache[targetKey, *target](s.LatestSize),
-		reads:   registered.NewCache[readKey, *reading](s.CacheSize),
+// Describe makes the Avro schema of a Connect schema.
+func (p *registryPlanner) Describe(s *connect.Schema) (string, registered.Aim, error) {
+	own, err := p.data.FromConnect(s)
+	if err != nil {
+		return "", nil, err
 	}
+	return recordName(own), func(ctx context.Context, subject string) (registered.Target, error) {
+		id, to, err := p.target(ctx, subject, own, s != nil)
+		return registered.Target{ID: id, Encoder: func(from *connect.Schema) (registered.Encoder, error) {
+			plan, err := compileEncoder(p.data, from, to)
+			return func(dst []byte, v connect.Value) ([]byte, bool, error) {
+				out, err := plan.encode(dst, v)
+				return out, false, err
+			}, err
+		}}, err
+	}, nil
 }
 
-// Close closes the registry, if it can be closed.
-func (c *Converter) Close() error {
-	if closer, ok := c.registry.(io.Closer); ok {
-		return closer.Close()
+func recordName(a *schema.Schema) string {
+	if a.Type != schema.Record {
+		return ""
 	}
-	return nil
+	return a.FullName()
 }
 
-// subject is the subject of a schema for a topic.
-func (c *Converter) subject(topic string, a *schema.Schema) (string, error) {
-	name := ""
-	if a.Type == schema.Record {
-		name = a.FullName()
-	}
-	return c.Strategy.Subject(topic, c.Key, name)
-}
-
-// validity returns how long a response is cached: errors for a while, the latest version for its
-// time to live, everything else forever (the zero time).
-func (c *Converter) validity(err error, latest bool) time.Time {
+// target finds the Avro schema under which values are written, and its id. typed is false for values
+// without a schema.
+func (p *registryPlanner) target(ctx context.Context, subject string, own *schema.Schema, typed bool) (id int, to *schema.Schema, err error) {
 	switch {
-	case err != nil:
-		return c.now().Add(refusalTime)
-	case latest && c.LatestTTL >= 0:
-		return c.now().Add(c.LatestTTL)
+	case p.AutoRegister:
+		if id, err = p.registry.Register(ctx, subject, own.String(), nil, p.Normalize); err != nil {
+			err = refused(ctx, p.registry, subject, own, err)
+		}
+		return id, own, err
+	case p.UseID >= 0:
+		if to, err = fetchID(ctx, p.registry, p.UseID); err != nil {
+			return 0, nil, confluentErrorf("Error retrieving schema ID %d: %w", p.UseID, err)
+		}
+		return p.UseID, to, strictly(p.IDStrict && typed, to, own, fmt.Sprintf("schema ID %d", p.UseID), registered.KeyIDStrict)
+	case p.UseLatest:
+		if to, id, _, err = FetchSchema(ctx, p.registry, subject, registered.Latest); err != nil {
+			return 0, nil, confluentErrorf("Error retrieving latest version of Avro schema of subject %s: %w", subject, err)
+		}
+		return id, to, strictly(p.LatestStrict && typed, to, own, "the latest version of subject "+subject, registered.KeyLatestStrict)
 	}
-	return time.Time{}
+	if id, _, err = p.registry.Lookup(ctx, subject, own.String(), nil, p.Normalize); err != nil {
+		err = confluentErrorf("Error retrieving Avro schema of subject %s, and %s=false: %w", subject, registered.KeyAutoRegister, err)
+	}
+	return id, own, err
 }
 
-func (c *Converter) expired(until time.Time) bool { return !until.IsZero() && !c.now().Before(until) }
+// strictly checks that a schema can read what would be written under the own one. For
+// values without a schema the plan has a better error.
+func strictly(strict bool, a, own *schema.Schema, what, key string) error {
+	if !strict {
+		return nil
+	}
+	found, err := schema.CanRead(a, own)
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s cannot read the values' schema: %s. Set %s=false to disable this check", what, describe(found), key)
+}
+
+func describe(found []schema.Incompatibility) string {
+	texts := make([]string, len(found))
+	for i, f := range found {
+		texts[i] = fmt.Sprintf("%s at %s: %s", f.Type, f.Path, f.Detail)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// ReadsLatest reports whether the reader's schema may change while the task runs.
+func (p *registryPlanner) ReadsLatest() bool { return p.reader.latest && p.reader.fixed == nil }
+
+// Decoder asks the registry for the schemas of a message and compiles how it is read.
+func (p *registryPlanner) Decoder(ctx context.Context, topic string, id int) (registered.Decoder, error) {
+	text, refs, err := p.registry.ByID(ctx, id)
+	if err != nil {
+		return nil, confluentErrorf("Error retrieving Avro %s schema for id %d: %w", p.Part(), id, err)
+	}
+	w, err := parseRegistered(ctx, p.registry, text, refs)
+	if err != nil {
+		return nil, fmt.Errorf("schema of id %d: %w", id, err)
+	}
+	subject, err := p.Subject(topic, recordName(w))
+	if err != nil {
+		return nil, err
+	}
+	reader, number, err := p.reader.fetch(ctx, p.registry, subject)
+	if err != nil {
+		return nil, registered.OfSchema(err)
+	}
+	if reader == nil {
+		reader = w
+		if _, number, err = p.registry.Lookup(ctx, subject, text, refs, false); err != nil {
+			if connect.IsRetriable(err) {
+				return nil, confluentErrorf("Error retrieving Avro %s schema version for id %d: %w", p.Part(), id, err)
+			}
+			number = 0 // a topic of another name: the schema has no version here
+		}
+	}
+	to, err := p.toConnect(reader, number)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := compileDecoder(p.data, w, reader, to)
+	if err != nil {
+		return nil, registered.OfSchema(err)
+	}
+	return p.decoder(plan), nil
+}
+
+// decoder runs a plan. Strings and bytes of the value alias the message, everything else the arena,
+// but for decimals.
+func (p *registryPlanner) decoder(plan *decodePlan) registered.Decoder {
+	return func(a *connect.Arena, body []byte) (*connect.Schema, connect.Value, error) {
+		p.cursor.reset(a, body, &p.limits)
+		err := plan.root.decode(&p.cursor, &p.out)
+		v := p.out
+		p.out = connect.Null()
+		if empty := p.limits.Empty - p.cursor.empty; err == nil && empty > 0 {
+			err = budget.Value(plan.schema, v, len(body)+empty) // the converter only counts the bytes
+		}
+		if err == nil && p.failOnTrailing && p.cursor.left() > 0 {
+			err = p.cursor.fail("Trailing data found after deserializing Avro message")
+		}
+		return plan.schema, v, err
+	}
+}
+
+// toConnect is the Connect schema of what is read. A schema that contains itself has
+// none: its values come without.
+func (p *registryPlanner) toConnect(a *schema.Schema, number int) (*connect.Schema, error) {
+	to, err := p.data.ToConnect(a, number)
+	if err != nil && containsItself(a, map[*schema.Schema]bool{}) {
+		return nil, nil
+	}
+	return to, err
+}
+
+// containsItself reports whether a record contains itself; open is true for the schemas around,
+// and false for those that are done.
+func containsItself(s *schema.Schema, open map[*schema.Schema]bool) bool {
+	if around, seen := open[s]; seen || s == nil {
+		return around
+	}
+	open[s] = true
+	defer func() { open[s] = false }()
+	inner := func(part *schema.Schema) bool { return containsItself(part, open) }
+	return inner(s.Elem) || slices.ContainsFunc(s.Union, inner) ||
+		slices.ContainsFunc(s.Fields, func(f schema.Field) bool { return inner(f.Schema) })
+}
+
+// WriteError uses the wording of the Confluent converter, which users search for.
+func (*registryPlanner) WriteError(topic string, v connect.Value, err error) error {
+	return &connect.DataError{Field: fieldOf(err), Err: confluentErrorf("Failed to serialize Avro data from topic %s%s: %w", topic, tableOf(v), err)}
+}
+
+// ReadError uses the wording of the Confluent converter.
+func (*registryPlanner) ReadError(topic string, err error) error { return readError(topic, err) }
+
+func readError(topic string, err error) error {
+	return &connect.DataError{Field: fieldOf(err), Err: confluentErrorf("Failed to deserialize data for topic %s to Avro: %w", topic, err)}
+}
+
+// DecodeError uses the wording of the Confluent converter.
+func (*registryPlanner) DecodeError(id uint32, err error) error {
+	return confluentErrorf("Error deserializing Avro message for id %d: %w", id, err)
+}

@@ -15,9 +15,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
-func mustConverter(t testing.TB, r Registry, props map[string]string) *Converter {
+func mustConverter(t testing.TB, r registered.Registry, props map[string]string) *converter {
 	t.Helper()
 	c, err := converterOf(r, false, props)
 	if err != nil {
@@ -237,7 +238,7 @@ func TestRefusalNamesSubjectAndField(t *testing.T) {
 	r.add("t-value", `{"type":"record","name":"User","namespace":"shop","fields":[{"name":"id","type":"string"}]}`)
 	c := mustConverter(t, r, nil)
 	now := time.Unix(0, 0)
-	c.now = func() time.Time { return now }
+	c.Now = func() time.Time { return now }
 	_, _, err := c.FromConnect(nil, "t", user, aUser(1, "x"))
 	var data *connect.DataError
 	if !errors.As(err, &data) || connect.IsRetriable(err) || data.Field != "id" {
@@ -252,7 +253,7 @@ func TestRefusalNamesSubjectAndField(t *testing.T) {
 	if again == nil || again.Error() != err.Error() || r.calls["register"] != 1 {
 		t.Errorf("asked %v, %v", r.calls, again)
 	}
-	r.backward, now = false, now.Add(refusalTime)
+	r.backward, now = false, now.Add(registered.RefusalTime)
 	if _, _, err := c.FromConnect(nil, "t", user, aUser(1, "x")); err != nil || r.calls["register"] != 2 {
 		t.Errorf("asked %v, %v", r.calls, err)
 	}
@@ -329,7 +330,7 @@ func TestLatestReaderSchemaIsAskedForAfterItsTime(t *testing.T) {
 	r.add("t-value", `{"type":"record","name":"User","fields":[{"name":"id","type":"long"}]}`)
 	c := mustConverter(t, r, map[string]string{"use.latest.version": "true", "latest.cache.ttl.sec": "30"})
 	now := time.Unix(0, 0)
-	c.now = func() time.Time { return now }
+	c.Now = func() time.Time { return now }
 	fields := func() int {
 		s, _, err := c.ToConnect(new(connect.Arena), "t", []byte{0, 0, 0, 0, 1, 14})
 		if err != nil {
@@ -364,7 +365,7 @@ func TestReferences(t *testing.T) {
 		t.Errorf("zip %d", zip.Int())
 	}
 	r.add("loop", `{"type":"record","name":"A","fields":[{"name":"b","type":"B"}]}`, schema.Reference{Name: "B", Subject: "loop", Version: 1})
-	if _, _, _, err := FetchSchema(context.Background(), r, "loop", Latest); err == nil {
+	if _, _, _, err := FetchSchema(context.Background(), r, "loop", registered.Latest); err == nil {
 		t.Error("a schema that refers to itself by subject is no error")
 	}
 }
@@ -409,8 +410,11 @@ func TestConfiguration(t *testing.T) {
 		})
 	}
 	var opened map[string]string
-	open := func(props map[string]string) (Registry, error) { opened = props; return newMemoryRegistry(), nil }
-	for url, o := range map[string]PluginOptions{"http://worker": {Open: open, DefaultURL: "http://worker"}, "http://own": {Open: open}} {
+	open := func(props map[string]string) (registered.Registry, error) {
+		opened = props
+		return newMemoryRegistry(), nil
+	}
+	for url, o := range map[string]registered.Options{"http://worker": {Open: open, DefaultURL: "http://worker"}, "http://own": {Open: open}} {
 		props := map[string]string{"basic.auth.user.info": "a:b"}
 		if o.DefaultURL == "" {
 			if _, errs := Plugin(o).Config.Parse(props); len(errs) != 1 || errs[0].Key != "schema.registry.url" {
@@ -426,7 +430,7 @@ func TestConfiguration(t *testing.T) {
 			t.Errorf("opened with %v, %v", opened, err)
 		}
 	}
-	info := Plugin(PluginOptions{}).PluginInfo
+	info := Plugin(registered.Options{}).PluginInfo
 	for _, name := range []string{"io.confluent.connect.avro.AvroConverter", "AvroConverter", "Avro", "avro"} {
 		if !info.Matches(connect.KindConverter, name) {
 			t.Errorf("not found as %s", name)

@@ -10,7 +10,8 @@
 // and logical types are decided when the plan is made, so that a record costs no map, no
 // reflection and no allocation beyond the arena of its batch; decimals, which an arena
 // does not hold, are allocated in runs of 128 if 64 bits hold them, else one by one. Which
-// Avro schema a Connect schema becomes, and back, is DataOptions (data*.go).
+// Avro schema a Connect schema becomes, and back, is decided by package avrodata.
+// Framing and caches are those of package registered, for which converter.go makes the plans.
 //
 // The steps append and read by themselves instead of through the Writer and Reader of
 // hamba/avro, which the tests compare them with. Ten longs and ten strings took 73 ns

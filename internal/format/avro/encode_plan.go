@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 )
 
@@ -14,7 +15,7 @@ import (
 // from it or registered earlier. Fields are matched by name; fields missing in the Avro schema are
 // dropped, additional ones get their default.
 type encodePlanner struct {
-	options  DataOptions
+	options  avrodata.Options
 	records  map[encodeKey]encoder
 	scrubbed map[*connect.Schema]map[string]*connect.Field
 	budget   budget.Budget
@@ -27,9 +28,9 @@ type encodeKey struct {
 
 // compileEncoder makes a plan; from is nil for values without a schema. The error is a
 // *ResolutionError.
-func compileEncoder(o DataOptions, from *connect.Schema, to *schema.Schema) (encoder, error) {
+func compileEncoder(o avrodata.Options, from *connect.Schema, to *schema.Schema) (encoder, error) {
 	if from == nil {
-		if to.FullName() != anythingName {
+		if to.FullName() != avrodata.AnythingName {
 			return nil, cannot("", "a value without a schema cannot be written as %s; the transform ApplySchema gives values a schema", typeName(to))
 		}
 		return anythingEncoder{}, nil
@@ -51,7 +52,7 @@ func compileEncoder(o DataOptions, from *connect.Schema, to *schema.Schema) (enc
 
 func (p *encodePlanner) step(from *connect.Schema, to *schema.Schema, path string) (encoder, error) {
 	switch {
-	case to.Type == schema.Union && isUnion(from):
+	case to.Type == schema.Union && avrodata.IsUnion(from):
 		return p.union(from, to, path)
 	case to.Type == schema.Union:
 		return p.branch(from, to, path)
@@ -122,39 +123,31 @@ func (p *encodePlanner) fit(from *connect.Schema, b *schema.Schema) int {
 	if !p.budget.Spend(budget.Compare * (1 + len(from.Params()) + len(b.Symbols))) {
 		return 0
 	}
-	if isEnum(from) && b.Type == schema.Enum {
-		full, _ := from.Param(enumParam)
-		if general, ok := from.Param(generalEnumParam); ok {
-			full = general
-		}
+	if full, ok := avrodata.EnumName(from); ok && b.Type == schema.Enum {
 		return p.named(full, b)
 	}
 	switch from.Type() {
 	case connect.TypeStruct:
-		if b.Type != schema.Record || isMapEntry(b) {
+		if b.Type != schema.Record || avrodata.IsMapEntry(b) {
 			return 0
 		}
 		return p.named(from.Name(), b)
 	case connect.TypeArray:
-		return when(b.Type == schema.Array && !isMapEntry(b.Elem), 2)
+		return when(b.Type == schema.Array && !avrodata.IsMapEntry(b.Elem), 2)
 	case connect.TypeMap:
-		if p.options.stringKeys(from) && b.Type == schema.Map {
+		if p.options.StringKeys(from) && b.Type == schema.Map {
 			return 2
 		}
-		return when(b.Type == schema.Array && isMapEntry(b.Elem), 1)
+		return when(b.Type == schema.Array && avrodata.IsMapEntry(b.Elem), 1)
 	case connect.TypeBytes:
-		if b.Type == schema.Fixed && isFixed(from) {
-			name, ok := from.Param(fixedNameParam)
-			if !ok {
-				name = from.Name()
-			}
+		if name, ok := avrodata.FixedName(from); ok && b.Type == schema.Fixed {
 			return max(p.named(name, b), 3)
 		}
 	}
 	if plainStep(from, b) == nil {
 		return 0
 	}
-	if primitives[from.Type()] == b.Type && b.Type != schema.Null || from.Type() == connect.TypeString && b.Type == schema.String ||
+	if avrodata.Primitive(from.Type()) == b.Type && b.Type != schema.Null || from.Type() == connect.TypeString && b.Type == schema.String ||
 		from.Type() == connect.TypeBytes && b.Type == schema.Bytes {
 		return 2
 	}
@@ -169,7 +162,7 @@ func when(ok bool, n int) int {
 }
 
 func (p *encodePlanner) named(full string, b *schema.Schema) int {
-	name, namespace := p.options.splitName(full)
+	name, namespace := p.options.SplitName(full)
 	switch {
 	case name != b.Name:
 		return 2
@@ -198,7 +191,7 @@ func (p *encodePlanner) plain(from *connect.Schema, to *schema.Schema, path stri
 			elem, err := p.step(from.Elem(), to.Elem, path+"{}")
 			return &mapEncoder{elem, from}, err
 		}
-		if to.Type == schema.Array && isMapEntry(to.Elem) {
+		if to.Type == schema.Array && avrodata.IsMapEntry(to.Elem) {
 			return p.entries(from, to.Elem, path+"{}")
 		}
 	default:
@@ -276,7 +269,7 @@ func (p *encodePlanner) scrubbedFields(s *connect.Schema) map[string]*connect.Fi
 	if p.scrubbed[s] == nil {
 		p.scrubbed[s] = map[string]*connect.Field{}
 		for i := len(s.Fields()) - 1; i >= 0; i-- {
-			p.scrubbed[s][p.options.scrub(s.Fields()[i].Name)] = &s.Fields()[i]
+			p.scrubbed[s][p.options.FieldName(s.Fields()[i].Name)] = &s.Fields()[i]
 		}
 	}
 	return p.scrubbed[s]
@@ -323,7 +316,7 @@ func wholeEncoderFor(kind connect.Kind, from *connect.Schema, to *schema.Schema)
 func textEncoderFor(kind connect.Kind, from *connect.Schema, to *schema.Schema) encoder {
 	logical, _ := to.Logical()
 	if kind == connect.KindDecimal {
-		_, scale, err := decimalParams(from)
+		_, scale, err := avrodata.DecimalParams(from)
 		if _, other, ok := to.Decimal(); err != nil || ok && other != scale {
 			return nil
 		}

@@ -3,6 +3,7 @@
 package avro
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"math"
 	"slices"
@@ -220,4 +221,32 @@ func (s *enumEncoder) encode(dst []byte, v connect.Value) ([]byte, error) {
 		return dst, valueErrorf("%q is no symbol of enum %s", v.Str(), s.name)
 	}
 	return appendLong(dst, s.sorted[at].number), nil
+}
+
+// appendLong appends an int or a long: a zig-zag number of variable length.
+func appendLong(dst []byte, n int64) []byte {
+	u := uint64(n)<<1 ^ uint64(n>>63)
+	if u < 0x80 {
+		return append(dst, byte(u))
+	}
+	return binary.AppendUvarint(dst, u)
+}
+
+func appendBool(dst []byte, b bool) []byte {
+	if b {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+func appendFloat(dst []byte, f float32) []byte {
+	return binary.LittleEndian.AppendUint32(dst, math.Float32bits(f))
+}
+
+func appendDouble(dst []byte, f float64) []byte {
+	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f))
+}
+
+func appendText(dst []byte, s string) []byte {
+	return append(appendLong(dst, int64(len(s))), s...)
 }

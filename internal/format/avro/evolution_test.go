@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
@@ -142,7 +143,7 @@ func FuzzResolve(f *testing.F) {
 		if err := connect.Check(to, v); err != nil {
 			t.Fatalf("the value does not fit its schema: %v", err)
 		}
-		writeAgain(t, DefaultDataOptions(), r, to, v)
+		writeAgain(t, avrodata.DefaultOptions(), r, to, v)
 	})
 }
 
@@ -169,7 +170,7 @@ func TestFailedBranchIsRemoved(t *testing.T) {
 	tree := `{"type":"record","name":"Tree","fields":[{"name":"kids","type":{"type":"array","items":"Tree"}},{"name":"v","type":"%"}]}`
 	w := parse(t, `["null",`+strings.Replace(tree, "%", "string", 1)+`,"int"]`)
 	r := parse(t, `["null",`+strings.Replace(tree, "%", "int", 1)+`,"int"]`)
-	p, err := compileDecoder(DefaultDataOptions(), w, r, nil)
+	p, err := compileDecoder(avrodata.DefaultOptions(), w, r, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -94,7 +95,7 @@ func TestHostileMessagesEndInErrors(t *testing.T) {
 // readLimited decodes within limits; what has no Connect form is read without schema.
 func readLimited(t testing.TB, w, r *schema.Schema, data []byte, limits Limits) (connect.Value, error) {
 	t.Helper()
-	o := DefaultDataOptions()
+	o := avrodata.DefaultOptions()
 	to, err := o.ToConnect(r, 0)
 	if err != nil {
 		to = nil
@@ -193,7 +194,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		o := DefaultDataOptions()
+		o := avrodata.DefaultOptions()
 		to, err := o.ToConnect(a, 0)
 		if err != nil {
 			to = nil
@@ -219,7 +220,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func writeAgain(t *testing.T, o DataOptions, a *schema.Schema, to *connect.Schema, v connect.Value) {
+func writeAgain(t *testing.T, o avrodata.Options, a *schema.Schema, to *connect.Schema, v connect.Value) {
 	step, err := compileEncoder(o, to, a)
 	if err != nil {
 		return

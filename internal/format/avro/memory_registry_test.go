@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
 // memoryRegistry is a Registry that counts its questions. Texts are compared as they
@@ -104,7 +105,7 @@ func (m *memoryRegistry) Version(_ context.Context, subject string, version int)
 		return 0, 0, "", nil, err
 	}
 	versions := m.subjects[subject]
-	if version == Latest {
+	if version == registered.Latest {
 		version = len(versions)
 	}
 	if version < 1 || version > len(versions) {
@@ -120,8 +121,8 @@ func (m *memoryRegistry) Close() error {
 }
 
 // converterOf makes a converter of properties over a registry.
-func converterOf(r Registry, key bool, props map[string]string) (*Converter, error) {
-	p := Plugin(PluginOptions{DefaultURL: "http://registry", Open: func(map[string]string) (Registry, error) { return r, nil }})
+func converterOf(r registered.Registry, key bool, props map[string]string) (*converter, error) {
+	p := Plugin(registered.Options{DefaultURL: "http://registry", Open: func(map[string]string) (registered.Registry, error) { return r, nil }})
 	c, errs := p.Config.Parse(props)
 	if len(errs) > 0 {
 		return nil, errs
@@ -130,5 +131,5 @@ func converterOf(r Registry, key bool, props map[string]string) (*Converter, err
 	if err != nil {
 		return nil, err
 	}
-	return made.(*Converter), nil
+	return made.(*converter), nil
 }

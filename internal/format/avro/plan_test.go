@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 )
 
@@ -23,7 +24,7 @@ func parse(t testing.TB, text string) *schema.Schema {
 
 // read decodes data of w as r sees it.
 func read(w, r *schema.Schema, data []byte) (*connect.Schema, connect.Value, error) {
-	o := DefaultDataOptions()
+	o := avrodata.DefaultOptions()
 	to, err := o.ToConnect(r, 0)
 	if err != nil {
 		return nil, connect.Null(), err
@@ -96,7 +97,7 @@ func TestValuesReturnAsTheyWere(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			o := DefaultDataOptions()
+			o := avrodata.DefaultOptions()
 			a, err := o.FromConnect(c.schema)
 			if err != nil {
 				t.Fatal(err)
@@ -158,7 +159,7 @@ func TestSchemalessValuesReturnAsTheyWere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, v, err := read(AnythingSchema(), AnythingSchema(), data)
+	s, v, err := read(avrodata.AnythingSchema(), avrodata.AnythingSchema(), data)
 	if err != nil || s != nil || !connect.Equal(v, value) {
 		t.Errorf("got %v %v, %v", s, v.Kind(), err)
 	}

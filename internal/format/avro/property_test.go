@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/format/payload"
 )
@@ -39,8 +40,8 @@ var scalarTexts = []string{
 	`{"type":"bytes","logicalType":"decimal","precision":20,"scale":3}`,
 }
 
-func (d *drawer) options() DataOptions {
-	o := DefaultDataOptions()
+func (d *drawer) options() avrodata.Options {
+	o := avrodata.DefaultOptions()
 	for _, flag := range []*bool{&o.ConnectMetaData, &o.Enhanced, &o.GeneralizedSumType, &o.DiscardTypeDocDefault} {
 		*flag = rapid.Bool().Draw(d.t, "option")
 	}
@@ -124,7 +125,7 @@ func (d *drawer) some(s *connect.Schema) connect.Value {
 
 func (d *drawer) structOf(s *connect.Schema) connect.Value {
 	values := make([]connect.Value, len(s.Fields()))
-	if isUnion(s) {
+	if avrodata.IsUnion(s) {
 		i := rapid.IntRange(0, len(values)-1).Draw(d.t, "branch")
 		values[i] = d.some(s.Fields()[i].Schema)
 		return strct(s, values...)
@@ -144,14 +145,14 @@ func (d *drawer) scalar(s *connect.Schema) connect.Value {
 	case connect.KindFloat64:
 		return connect.Float64(rapid.Float64().Draw(d.t, "double"))
 	case connect.KindString:
-		if isEnum(s) {
+		if _, enum := avrodata.EnumName(s); enum {
 			return connect.String(rapid.SampledFrom([]string{"A", "B", "C"}).Draw(d.t, "symbol"))
 		}
 		return connect.String(rapid.String().Draw(d.t, "string"))
 	case connect.KindBytes:
 		return connect.Bytes(d.bytes(s))
 	case connect.KindDecimal:
-		_, scale, _ := decimalParams(s)
+		_, scale, _ := avrodata.DecimalParams(s)
 		unscaled := rapid.Int64Range(-1e17, 1e17).Draw(d.t, "unscaled")
 		if unscaled < 0 && bits.OnesCount64(uint64(-unscaled)) == 1 {
 			unscaled++ // the library spends a byte too many on -128, -32768, …
@@ -162,7 +163,7 @@ func (d *drawer) scalar(s *connect.Schema) connect.Value {
 		connect.KindInt64: 1 << 50, connect.KindTimestamp: 1 << 45, connect.KindTime: 86_399_999, connect.KindDate: 100_000}
 	most := ranges[connect.KindOf(s)]
 	least := -most
-	if logical, _ := s.Param(logicalParam); connect.KindOf(s) == connect.KindTime || logical == "time-micros" {
+	if logical, _ := s.Param("avro.logicalType"); connect.KindOf(s) == connect.KindTime || logical == "time-micros" {
 		least = 0
 	}
 	return payload.Integer(connect.KindOf(s), rapid.Int64Range(least, most).Draw(d.t, "number"))
@@ -171,7 +172,7 @@ func (d *drawer) scalar(s *connect.Schema) connect.Value {
 func (d *drawer) bytes(s *connect.Schema) []byte {
 	most := 20
 	least := 0
-	if size, ok := s.Param(fixedSizeParam); ok {
+	if size, ok := s.Param("connect.fixed.size"); ok {
 		if _, err := fmt.Sscan(size, &most); err != nil {
 			d.t.Fatal(err)
 		}
@@ -216,7 +217,7 @@ func TestAnyValueReturnsAsItWas(t *testing.T) {
 	})
 }
 
-func readWith(o DataOptions, w, r *schema.Schema, data []byte) (connect.Value, error) {
+func readWith(o avrodata.Options, w, r *schema.Schema, data []byte) (connect.Value, error) {
 	to, err := o.ToConnect(r, 0)
 	if err != nil {
 		return connect.Null(), err

@@ -11,16 +11,17 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/debezium"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
 // refused explains why the registry rejected a schema: the fields that differ from the latest
 // version, the compatibility level of the subject, a solution, and the error of the registry.
-func (c *Converter) refused(ctx context.Context, subject string, own *schema.Schema, cause error) error {
+func refused(ctx context.Context, r registered.Registry, subject string, own *schema.Schema, cause error) error {
 	err := confluentErrorf("Error registering Avro schema under subject %s: %w", subject, cause)
 	if connect.IsRetriable(cause) {
 		return err
 	}
-	latest, _, number, fetchErr := FetchSchema(ctx, c.registry, subject, Latest)
+	latest, _, number, fetchErr := FetchSchema(ctx, r, subject, registered.Latest)
 	if fetchErr != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 )
 
@@ -40,7 +41,7 @@ type decodePlan struct {
 // planner compiles one decode plan. Schemas may contain themselves: a record that is
 // being compiled is found again by what it is made of.
 type planner struct {
-	options  DataOptions
+	options  avrodata.Options
 	records  map[planKey]decoder
 	order    []planKey // of records, as they were begun
 	skips    map[*schema.Schema]skipper
@@ -69,7 +70,7 @@ type pendingDefault struct {
 	path   string
 }
 
-func newPlanner(o DataOptions, b *budget.Budget) *planner {
+func newPlanner(o avrodata.Options, b *budget.Budget) *planner {
 	return &planner{
 		options: o, budget: b, records: map[planKey]decoder{}, trying: map[planKey]bool{},
 		skips: map[*schema.Schema]skipper{}, leasts: map[*schema.Schema]int{}, empties: map[*schema.Schema]bool{},
@@ -78,7 +79,7 @@ func newPlanner(o DataOptions, b *budget.Budget) *planner {
 
 // compileDecoder makes the plan that reads data of w as r sees it, as values of to;
 // without to, as values without a schema. The error is a *ResolutionError.
-func compileDecoder(o DataOptions, w, r *schema.Schema, to *connect.Schema) (*decodePlan, error) {
+func compileDecoder(o avrodata.Options, w, r *schema.Schema, to *connect.Schema) (*decodePlan, error) {
 	p := newPlanner(o, &budget.Budget{})
 	p.whole = w.Type == schema.Bytes
 	root, err := p.resolve(w, r, to, "")
@@ -90,7 +91,7 @@ func compileDecoder(o DataOptions, w, r *schema.Schema, to *connect.Schema) (*de
 	}
 	for i := range p.pendings {
 		d := &p.pendings[i]
-		v, err := o.defaultOf(d.reader, d.to, d.json, p.budget)
+		v, err := defaultOf(o, d.reader, d.to, d.json, p.budget)
 		if err != nil {
 			return nil, cannot(d.path, "default %s: %v", d.json, err)
 		}
@@ -100,7 +101,7 @@ func compileDecoder(o DataOptions, w, r *schema.Schema, to *connect.Schema) (*de
 }
 
 // defaultOf is the value of a default: it is written as data and read again.
-func (o DataOptions) defaultOf(r *schema.Schema, to *connect.Schema, d *schema.JSON, b *budget.Budget) (connect.Value, error) {
+func defaultOf(o avrodata.Options, r *schema.Schema, to *connect.Schema, d *schema.JSON, b *budget.Budget) (connect.Value, error) {
 	if !r.SpendDefault(d, b) {
 		return connect.Null(), b.Err()
 	}
@@ -179,7 +180,7 @@ func (p *planner) readerUnion(w, r *schema.Schema, to *connect.Schema, path stri
 	if r.Union[j].Type == schema.Null {
 		return nullStep{}, nil
 	}
-	if to == nil || !isUnion(to) {
+	if to == nil || !avrodata.IsUnion(to) {
 		return p.resolve(w, r.Union[j], to, path)
 	}
 	slot := j
@@ -299,7 +300,7 @@ func recordStep(r *schema.Schema, to *connect.Schema) (decoder, *fieldsStep) {
 	case to != nil:
 		s := &structStep{schema: to}
 		return s, &s.fieldsStep
-	case r.FullName() == anythingName:
+	case r.FullName() == avrodata.AnythingName:
 		s := &anythingStep{}
 		return s, &s.fieldsStep
 	}
@@ -387,7 +388,7 @@ func fieldIndexes(w, r *schema.Schema) []int {
 func (p *planner) array(w, r *schema.Schema, to *connect.Schema, path string) (decoder, error) {
 	path += "[]"
 	least := p.least(w.Elem)
-	entries := to != nil && to.Type() == connect.TypeMap || to == nil && isMapEntry(r.Elem)
+	entries := to != nil && to.Type() == connect.TypeMap || to == nil && avrodata.IsMapEntry(r.Elem)
 	key, value, ok := entryFields(r.Elem)
 	switch {
 	case entries && w.Elem.Type == schema.Record && ok:

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 )
 
@@ -141,7 +142,7 @@ func (p *planner) text(r *schema.Schema, to *connect.Schema) decoder {
 }
 
 func decimal(bytes decoder, to *connect.Schema) decoder {
-	_, scale, err := decimalParams(to)
+	_, scale, err := avrodata.DecimalParams(to)
 	if err != nil {
 		return nil
 	}

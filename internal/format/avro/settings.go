@@ -5,6 +5,7 @@ package avro
 import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	"github.com/connectd/connectd/internal/format/registered"
 )
 
@@ -13,8 +14,6 @@ const (
 	keyReaderSchema     = "reader.schema"
 	keyTrailing         = "avro.fail.on.trailing.data"
 	keyMetaData         = "connect.meta.data"
-	keyEnhanced         = "enhanced.avro.schema.support"
-	keyScrub            = "scrub.invalid.names"
 	keyOptionalMapKeys  = "allow.optional.map.keys"
 	keyFlattenSingleton = "flatten.singleton.unions"
 	keyDiscardDoc       = "discard.type.doc.default"
@@ -27,53 +26,39 @@ const (
 	groupData = registered.GroupData
 )
 
-// settings are what a converter is configured with.
+// settings are what only the AvroConverter is configured with.
 type settings struct {
-	registered.Settings
-	data           DataOptions
+	data           avrodata.Options
 	reader         readerSchema
 	failOnTrailing bool
 	limits         Limits
 }
 
-// newSettings reads a configuration that keysOf declares.
-func newSettings(c connect.Config, key bool) (settings, error) {
+// newSettings reads a configuration that dataKeys and readKeys declare.
+func newSettings(c connect.Config) (settings, error) {
 	reader, err := parseReaderSchema(c.String(keyReaderSchema))
 	if err != nil {
 		return settings{}, connect.ConfigError{Key: keyReaderSchema, Value: c.String(keyReaderSchema), Rule: err.Error()}
 	}
-	s := settings{
-		data: DataOptions{
-			ConnectMetaData: c.Bool(keyMetaData), Enhanced: c.Bool(keyEnhanced), ScrubInvalidNames: c.Bool(keyScrub),
+	return settings{
+		data: avrodata.Options{
+			ConnectMetaData: c.Bool(keyMetaData), Enhanced: c.Bool(avrodata.KeyEnhanced), ScrubInvalidNames: c.Bool(avrodata.KeyScrub),
 			AllowOptionalMapKeys: c.Bool(keyOptionalMapKeys), FlattenSingletonUnions: c.Bool(keyFlattenSingleton),
 			DiscardTypeDocDefault: c.Bool(keyDiscardDoc), GeneralizedSumType: c.Bool(keyGeneralized),
 			IgnoreDefaultForNullables: c.Bool(keyIgnoreDefault),
 		},
-		Settings: registered.NewSettings(c, key),
-		reader:   reader, failOnTrailing: c.Bool(keyTrailing),
+		reader: reader, failOnTrailing: c.Bool(keyTrailing),
 		limits: Limits{Depth: c.Int(keyMaxDepth), Bytes: c.Int(keyMaxBytes), Empty: c.Int(keyMaxEmpty)}.withDefaults(),
-	}
-	if s.UseLatest && c.String(keyReaderSchema) == "" {
-		s.reader.latest = true // as Confluent's deserializer does
-	}
-	return s, nil
-}
-
-// readsLatest reports whether the reader's schema may change while the task runs.
-func (s *settings) readsLatest() bool { return s.reader.latest && s.reader.fixed == nil }
-
-// keysOf declares the keys; the registry's URL is required unless the worker has one.
-func keysOf(hasDefaultURL bool) *connect.ConfigDef {
-	return registered.Keys(hasDefaultURL).And(dataKeys()...).And(readKeys()...)
+	}, nil
 }
 
 func dataKeys() []connect.ConfigKey {
 	return []connect.ConfigKey{
 		connect.BoolKey(keyMetaData, true, "Toggle for enabling/disabling connect converter to add its meta data to the output schema or not").
 			In(groupData),
-		connect.BoolKey(keyEnhanced, false, "Toggle for enabling/disabling enhanced avro schema support: Enum symbol preservation and Package Name awareness").
+		connect.BoolKey(avrodata.KeyEnhanced, false, "Toggle for enabling/disabling enhanced avro schema support: Enum symbol preservation and Package Name awareness").
 			In(groupData),
-		connect.BoolKey(keyScrub, false, "Whether to scrub invalid names by replacing invalid characters with valid ones").
+		connect.BoolKey(avrodata.KeyScrub, false, "Whether to scrub invalid names by replacing invalid characters with valid ones").
 			In(groupData),
 		connect.BoolKey(keyOptionalMapKeys, false, "Allow optional string map key when converting from Connect Schema to Avro Schema.").
 			In(groupData),

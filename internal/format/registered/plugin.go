@@ -5,6 +5,7 @@ package registered
 import (
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/connectd/connectd/connect"
 )
@@ -14,8 +15,8 @@ var (
 	_ connect.Closer    = (*Converter)(nil)
 )
 
-// Version is the release of Confluent's converters that these match.
-const Version = "8.5.0"
+// version is the release of Confluent's converters that these match.
+const version = "8.5.0"
 
 // Options describe a plugin.
 type Options struct {
@@ -34,35 +35,43 @@ type Options struct {
 func Plugin(class, alias, doc string, o Options) connect.ConverterPlugin {
 	return connect.ConverterPlugin{
 		PluginInfo: connect.PluginInfo{
-			Class: class, Aliases: []string{alias}, Version: Version, Doc: doc,
-			Config:   Keys(o.DefaultURL != "").And(o.Keys...),
-			Validate: Validate,
+			Class: class, Aliases: []string{alias}, Version: version, Doc: doc,
+			Config:   keys(o.DefaultURL != "").And(o.Keys...),
+			Validate: validate,
 			Prefixes: []string{"schema.registry."},
 		},
-		New: func(c connect.ConverterContext) (connect.Converter, error) { return o.create(c) },
+		New: func(c connect.ConverterContext) (connect.Converter, error) {
+			f, err := o.Format(c.Config)
+			if err != nil {
+				return nil, err
+			}
+			return o.NewConverter(c, func(s *Settings, r Registry) Planner { return formatPlanner{s, f, r} })
+		},
 	}
 }
 
-func (o Options) create(c connect.ConverterContext) (*Converter, error) {
-	if errs := Validate(c.Config); len(errs) > 0 {
+// NewConverter opens the registry, and returns a converter that closes it.
+func (o Options) NewConverter(c connect.ConverterContext, planner func(*Settings, Registry) Planner) (*Converter, error) {
+	if errs := validate(c.Config); len(errs) > 0 {
 		return nil, errs
-	}
-	f, err := o.Format(c.Config)
-	if err != nil {
-		return nil, err
 	}
 	props := maps.Clone(c.Config.Raw())
 	if props == nil {
 		props = map[string]string{}
 	}
-	if props[KeyURL] == "" {
-		props[KeyURL] = o.DefaultURL
+	if props[keyURL] == "" {
+		props[keyURL] = o.DefaultURL
 	}
 	r, err := o.Open(props)
 	if err != nil {
 		return nil, fmt.Errorf("open schema registry: %w", err)
 	}
-	s := NewSettings(c.Config, c.Key)
-	s.Attach(c)
-	return NewConverter(f, r, s), nil
+	s := newSettings(c)
+	p := planner(&s, r)
+	return &Converter{
+		Now: time.Now, settings: s, planner: p, encodesNull: p.EncodesNull(), registry: r,
+		writes:  NewCache[writeKey, *writing](s.cacheSize),
+		targets: NewCache[targetKey, *target](s.latestSize),
+		reads:   NewCache[readKey, *reading](s.cacheSize),
+	}, nil
 }

@@ -39,9 +39,9 @@ const MaxReferences = 32
 // slowAfter is how long the registry may take without a warning.
 const slowAfter = 5 * time.Second
 
-// Ask sends a request to a registry. It gives up with a retriable error after the timeout, and when the task is stopped.
-func (s *Settings) Ask(question func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(cmp.Or(s.stopping, context.Background()), s.Timeout)
+// ask sends a request to a registry. It gives up with a retriable error after the timeout, and when the task is stopped.
+func (s *Settings) ask(question func(ctx context.Context) error) error {
+	ctx, cancel := context.WithTimeout(cmp.Or(s.stopping, context.Background()), s.timeout)
 	defer cancel()
 	defer s.warnIfSlow()()
 	err := question(ctx)
@@ -54,10 +54,7 @@ func (s *Settings) Ask(question func(ctx context.Context) error) error {
 // warnIfSlow keeps a warning up from slowAfter until done is called.
 func (s *Settings) warnIfSlow() (done func()) {
 	const kind = "registry_slow"
-	subject, raised := "value.converter", make(chan struct{})
-	if s.Key {
-		subject = "key.converter"
-	}
+	subject, raised := s.Part()+".converter", make(chan struct{})
 	timer := time.AfterFunc(slowAfter, func() {
 		defer close(raised)
 		s.warnings.Set(kind, subject, "The task is waiting for the schema registry, which has not answered for "+slowAfter.String()+". No records are skipped. Check the registry and the network.")

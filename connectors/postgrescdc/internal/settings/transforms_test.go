@@ -46,7 +46,7 @@ func TestNullSettingsKnowEveryName(t *testing.T) {
 	t.Parallel()
 	keepNull := map[string]string{"replace.null.with.default": "false", "ignore.default.for.nullables": "true"}
 	tried := 0
-	for _, p := range format.Plugins(avro.Plugin(avro.PluginOptions{}), jsonschema.Plugin(registered.Options{}), protobuf.Plugin(registered.Options{})) {
+	for _, p := range format.Plugins(avro.Plugin(registered.Options{}), jsonschema.Plugin(registered.Options{}), protobuf.Plugin(registered.Options{})) {
 		for key, value := range keepNull {
 			if p.Config.Key(key) == nil {
 				continue

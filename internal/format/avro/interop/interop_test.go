@@ -18,7 +18,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/format/registered"
 )
 
 // oneSchema is a registry that holds one schema, as id 1 and as the latest version of
@@ -43,7 +45,7 @@ func (s oneSchema) Version(context.Context, string, int) (int, int, string, []sc
 
 func converter(t testing.TB, text string, props map[string]string) connect.Converter {
 	t.Helper()
-	p := avro.Plugin(avro.PluginOptions{DefaultURL: "none", Open: func(map[string]string) (avro.Registry, error) { return oneSchema(text), nil }})
+	p := avro.Plugin(registered.Options{DefaultURL: "none", Open: func(map[string]string) (registered.Registry, error) { return oneSchema(text), nil }})
 	all := map[string]string{"auto.register.schemas": "false", "enhanced.avro.schema.support": "true", "use.schema.id": "1"}
 	for k, v := range props {
 		all[k] = v
@@ -59,8 +61,8 @@ func converter(t testing.TB, text string, props map[string]string) connect.Conve
 	return made
 }
 
-func options() avro.DataOptions {
-	o := avro.DefaultDataOptions()
+func options() avrodata.Options {
+	o := avrodata.DefaultOptions()
 	o.Enhanced = true
 	return o
 }

@@ -11,14 +11,15 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/avro"
+	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
-// registered makes a converter over a registry that is reached by HTTP.
-func registered(t *testing.T, url string, props map[string]string) connect.Converter {
+// converterOver makes a converter over a registry that is reached by HTTP.
+func converterOver(t *testing.T, url string, props map[string]string) connect.Converter {
 	t.Helper()
-	p := avro.Plugin(avro.PluginOptions{DefaultURL: url, Open: func(props map[string]string) (avro.Registry, error) {
+	p := avro.Plugin(registered.Options{DefaultURL: url, Open: func(props map[string]string) (registered.Registry, error) {
 		return registry.Open(registry.Avro, props)
 	}})
 	c, errs := p.Config.Parse(props)
@@ -67,7 +68,7 @@ func of(s *connect.Schema, values ...connect.Value) connect.Value {
 // first becomes a version as which old messages are read, the second is refused.
 func TestASchemaGrowsInTheRegistry(t *testing.T) {
 	h := serve(t)
-	c := registered(t, h.URL, nil)
+	c := converterOver(t, h.URL, nil)
 	first := account(func(*connect.Builder) {})
 	second := account(func(b *connect.Builder) {
 		b.Field("currency", connect.NewSchema(connect.TypeString).Default(connect.String("EUR")).MustBuild())
@@ -92,7 +93,7 @@ func TestASchemaGrowsInTheRegistry(t *testing.T) {
 		}
 	}
 	for reader, want := range map[string]string{"": "", "latest": "EUR", "subject:accounts-value:2": "EUR"} {
-		s, v, err := registered(t, h.URL, map[string]string{"reader.schema": reader}).ToConnect(new(connect.Arena), "accounts", old)
+		s, v, err := converterOver(t, h.URL, map[string]string{"reader.schema": reader}).ToConnect(new(connect.Arena), "accounts", old)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +106,7 @@ func TestASchemaGrowsInTheRegistry(t *testing.T) {
 
 func TestARegistryThatIsDownMayComeBack(t *testing.T) {
 	h := serve(t)
-	c := registered(t, h.URL, nil)
+	c := converterOver(t, h.URL, nil)
 	h.Close()
 	s := account(func(*connect.Builder) {})
 	if _, _, err := c.FromConnect(nil, "accounts", s, of(s, connect.Int64(1))); !connect.IsRetriable(err) {

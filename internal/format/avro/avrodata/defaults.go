@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package avro
+package avrodata
 
 import (
 	"math"
@@ -13,7 +13,7 @@ import (
 )
 
 // defaultJSON writes a default of s as schema texts do.
-func (o DataOptions) defaultJSON(s *connect.Schema, v connect.Value) (*schema.JSON, error) {
+func (o Options) defaultJSON(s *connect.Schema, v connect.Value) (*schema.JSON, error) {
 	if v.IsNull() {
 		return schema.NullJSON(), nil
 	}
@@ -57,7 +57,7 @@ func bytesJSON(b []byte) *schema.JSON {
 	return schema.StringJSON(string(runes))
 }
 
-func (o DataOptions) nestedJSON(s *connect.Schema, v connect.Value) (*schema.JSON, error) {
+func (o Options) nestedJSON(s *connect.Schema, v connect.Value) (*schema.JSON, error) {
 	list := &schema.JSON{Kind: schema.JSONArray}
 	object := &schema.JSON{Kind: schema.JSONObject}
 	switch {
@@ -77,7 +77,7 @@ func (o DataOptions) nestedJSON(s *connect.Schema, v connect.Value) (*schema.JSO
 			if err != nil {
 				return nil, err
 			}
-			object.Members = append(object.Members, schema.Member{Name: o.scrub(f.Name), Value: d})
+			object.Members = append(object.Members, schema.Member{Name: o.FieldName(f.Name), Value: d})
 		}
 		return object, nil
 	}
@@ -93,7 +93,7 @@ func (o DataOptions) nestedJSON(s *connect.Schema, v connect.Value) (*schema.JSO
 		object.Members = append(object.Members, schema.Member{Name: e.Key.Str(), Value: d})
 		list.Items = append(list.Items, &schema.JSON{Kind: schema.JSONObject, Members: []schema.Member{{Name: "key", Value: key}, {Name: "value", Value: d}}})
 	}
-	if o.stringKeys(s) {
+	if o.StringKeys(s) {
 		return object, nil
 	}
 	return list, nil
@@ -101,7 +101,7 @@ func (o DataOptions) nestedJSON(s *connect.Schema, v connect.Value) (*schema.JSO
 
 // defaultValue reads a default of a schema text as a value of s; the error says what
 // does not fit.
-func (o DataOptions) defaultValue(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
+func (o Options) defaultValue(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
 	if d.Kind == schema.JSONNull {
 		return connect.Null(), nil
 	}
@@ -157,14 +157,14 @@ func bytesDefault(s *connect.Schema, d *schema.JSON, wrong error) (connect.Value
 	if connect.KindOf(s) != connect.KindDecimal {
 		return connect.Bytes(b), nil
 	}
-	_, scale, err := decimalParams(s)
+	_, scale, err := DecimalParams(s)
 	if err != nil {
 		return connect.Null(), err
 	}
 	return connect.DecimalValue(connect.DecimalFromBytes(b, int32(scale))), nil
 }
 
-func (o DataOptions) nestedDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON, wrong error) (connect.Value, error) {
+func (o Options) nestedDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON, wrong error) (connect.Value, error) {
 	switch {
 	case a.Type == schema.Array && d.Kind == schema.JSONArray && s.Type() == connect.TypeArray:
 		list := make([]connect.Value, len(d.Items))
@@ -194,7 +194,7 @@ func (o DataOptions) nestedDefault(a *schema.Schema, s *connect.Schema, d *schem
 	return connect.Null(), wrong
 }
 
-func (o DataOptions) entriesDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
+func (o Options) entriesDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
 	entries := make([]connect.MapEntry, len(d.Items))
 	for i, item := range d.Items {
 		for j, part := range []struct {
@@ -216,7 +216,7 @@ func (o DataOptions) entriesDefault(a *schema.Schema, s *connect.Schema, d *sche
 	return connect.Map(entries), nil
 }
 
-func (o DataOptions) recordDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
+func (o Options) recordDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
 	st := &connect.Struct{Schema: s, Values: make([]connect.Value, len(s.Fields()))}
 	for i := range a.Fields {
 		f := &a.Fields[i]
@@ -237,8 +237,8 @@ func (o DataOptions) recordDefault(a *schema.Schema, s *connect.Schema, d *schem
 }
 
 // unionDefault reads the default of a union, which is one of its first branch.
-func (o DataOptions) unionDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
-	if !isUnion(s) {
+func (o Options) unionDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON) (connect.Value, error) {
+	if !IsUnion(s) {
 		return o.defaultValue(a.Union[0], s, d)
 	}
 	v, err := o.defaultValue(a.Union[0], s.Fields()[0].Schema, d)

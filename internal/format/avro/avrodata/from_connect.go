@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package avro
+package avrodata
 
 import (
 	"strconv"
@@ -31,7 +31,7 @@ func AnythingSchema() *schema.Schema {
 // FromConnect makes the Avro schema under which values of s are written; nil stands
 // for values without a schema. A name that Avro does not allow, and one name for two
 // different structs, are data errors.
-func (o DataOptions) FromConnect(s *connect.Schema) (*schema.Schema, error) {
+func (o Options) FromConnect(s *connect.Schema) (*schema.Schema, error) {
 	if s == nil {
 		return AnythingSchema(), nil
 	}
@@ -43,8 +43,8 @@ func (o DataOptions) FromConnect(s *connect.Schema) (*schema.Schema, error) {
 }
 
 // valid makes the Avro schema of s, and an error if that breaks a rule of Avro.
-func (o DataOptions) valid(s *connect.Schema) (*schema.Schema, error) {
-	b := fromConnect{DataOptions: o, records: map[string]made{}}
+func (o Options) valid(s *connect.Schema) (*schema.Schema, error) {
+	b := fromConnect{Options: o, records: map[string]made{}}
 	a, err := b.schema(s, false)
 	if err == nil {
 		_, err = schema.Parse(a.String())
@@ -53,18 +53,18 @@ func (o DataOptions) valid(s *connect.Schema) (*schema.Schema, error) {
 }
 
 // cure names the settings with which s has an Avro form, "" if there are none.
-func (o DataOptions) cure(s *connect.Schema) string {
+func (o Options) cure(s *connect.Schema) string {
 	scrubbed, enhanced := o, o
 	scrubbed.ScrubInvalidNames, enhanced.Enhanced = true, true
 	both := scrubbed
 	both.Enhanced = true
 	for _, c := range []struct {
-		options DataOptions
+		options Options
 		text    string
 	}{
-		{scrubbed, keyScrub + "=true replaces what Avro does not allow in names"},
-		{enhanced, keyEnhanced + "=true keeps enums and names in unions, with which it has one"},
-		{both, "it has one with " + keyScrub + "=true and " + keyEnhanced + "=true"},
+		{scrubbed, KeyScrub + "=true replaces what Avro does not allow in names"},
+		{enhanced, KeyEnhanced + "=true keeps enums and names in unions, with which it has one"},
+		{both, "it has one with " + KeyScrub + "=true and " + KeyEnhanced + "=true"},
 	} {
 		if _, err := c.options.valid(s); err == nil {
 			return "; " + c.text
@@ -80,7 +80,7 @@ type made struct {
 }
 
 type fromConnect struct {
-	DataOptions
+	Options
 	records map[string]made
 	unnamed int
 }
@@ -111,7 +111,7 @@ func required(s *connect.Schema) *connect.Schema {
 
 // schema makes the Avro schema of s; bare leaves the union with null away.
 func (b *fromConnect) schema(s *connect.Schema, bare bool) (*schema.Schema, error) {
-	if isUnion(s) {
+	if IsUnion(s) {
 		return b.union(s)
 	}
 	a, err := b.base(required(s))
@@ -147,6 +147,9 @@ func (b *fromConnect) base(s *connect.Schema) (*schema.Schema, error) {
 	return a, b.attributes(a, s)
 }
 
+// Primitive returns the Avro type of a number or a boolean, and null for other types.
+func Primitive(t connect.Type) schema.Type { return primitives[t] }
+
 var primitives = map[connect.Type]schema.Type{
 	connect.TypeInt8: schema.Int, connect.TypeInt16: schema.Int, connect.TypeInt32: schema.Int, connect.TypeInt64: schema.Long,
 	connect.TypeFloat32: schema.Float, connect.TypeFloat64: schema.Double, connect.TypeBoolean: schema.Boolean,
@@ -154,7 +157,7 @@ var primitives = map[connect.Type]schema.Type{
 
 func (b *fromConnect) names(name string) (string, string) {
 	if name != "" {
-		return b.splitName(name)
+		return b.SplitName(name)
 	}
 	b.unnamed++
 	if b.unnamed > 1 {
@@ -200,7 +203,7 @@ func (b *fromConnect) record(s *connect.Schema) (*schema.Schema, error) {
 		} else {
 			doc = paramDoc(s, fieldDocParam+f.Name)
 		}
-		field, err := b.field(b.scrub(f.Name), f.Schema, doc)
+		field, err := b.field(b.FieldName(f.Name), f.Schema, doc)
 		if err != nil {
 			return nil, err
 		}
@@ -224,13 +227,13 @@ func (b *fromConnect) field(name string, s *connect.Schema, doc *string) (schema
 }
 
 func (b *fromConnect) text(s *connect.Schema) *schema.Schema {
-	if !isEnum(s) || !b.Enhanced && !b.GeneralizedSumType {
+	if _, enum := EnumName(s); !enum || !b.Enhanced && !b.GeneralizedSumType {
 		return &schema.Schema{Type: schema.String}
 	}
 	param := b.enumParam()
 	full, _ := s.Param(param)
 	a := &schema.Schema{Type: schema.Enum}
-	a.Name, a.Namespace = b.splitName(full)
+	a.Name, a.Namespace = b.SplitName(full)
 	for _, p := range s.Params() {
 		if symbol, ok := strings.CutPrefix(p.Key, param+"."); ok {
 			a.Symbols = append(a.Symbols, symbol)
@@ -249,23 +252,19 @@ func (b *fromConnect) text(s *connect.Schema) *schema.Schema {
 
 func (b *fromConnect) bytes(s *connect.Schema) (*schema.Schema, error) {
 	a := &schema.Schema{Type: schema.Bytes}
-	if isFixed(s) {
+	if name, ok := FixedName(s); ok {
 		size, _ := s.Param(fixedSizeParam)
 		n, err := strconv.Atoi(size)
 		if err != nil || n < 0 {
 			return nil, connect.DataErrorf("schema %s: parameter %s is no size: %q", s, fixedSizeParam, size)
 		}
 		a.Type, a.Size = schema.Fixed, n
-		name := s.Name()
-		if own, ok := s.Param(fixedNameParam); ok {
-			name = own
-		}
-		a.Name, a.Namespace = b.splitName(name)
+		a.Name, a.Namespace = b.SplitName(name)
 	}
 	if s.Name() != connect.DecimalName {
 		return a, nil
 	}
-	precision, scale, err := decimalParams(s)
+	precision, scale, err := DecimalParams(s)
 	if err != nil {
 		return nil, err
 	}
@@ -274,7 +273,8 @@ func (b *fromConnect) bytes(s *connect.Schema) (*schema.Schema, error) {
 	return a, nil
 }
 
-func decimalParams(s *connect.Schema) (precision, scale int, err error) {
+// DecimalParams returns the precision and scale of a decimal.
+func DecimalParams(s *connect.Schema) (precision, scale int, err error) {
 	text, _ := s.Param(connect.DecimalScale)
 	if scale, err = strconv.Atoi(text); err != nil {
 		return 0, 0, connect.DataErrorf("schema %s: parameter %s is no number: %q", s, connect.DecimalScale, text)
@@ -289,13 +289,13 @@ func decimalParams(s *connect.Schema) (precision, scale int, err error) {
 }
 
 func (b *fromConnect) mapping(s *connect.Schema) (*schema.Schema, error) {
-	if b.stringKeys(s) {
+	if b.StringKeys(s) {
 		elem, err := b.schema(s.Elem(), false)
 		return &schema.Schema{Type: schema.Map, Elem: elem}, err
 	}
 	entry := &schema.Schema{Type: schema.Record, Name: mapEntryName, Namespace: connectNamespace}
 	if s.Name() != "" {
-		entry.Name, entry.Namespace = b.splitName(s.Name())
+		entry.Name, entry.Namespace = b.SplitName(s.Name())
 		entry.SetProp("connect.internal.type", schema.StringJSON(mapEntryName))
 	}
 	key, err := b.field("key", s.Key(), nil)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package avro
+package avrodata
 
 import (
 	"strconv"
@@ -9,10 +9,10 @@ import (
 	"github.com/connectd/connectd/connect"
 )
 
-// DataOptions control the mapping between Connect and Avro schemas. Names, defaults and rules are
+// Options control the mapping between Connect and Avro schemas. Names, defaults and rules are
 // those of AvroData in Confluent Schema Registry 8, so that the registered schemas are identical.
-// The zero value is not the default: see DefaultDataOptions.
-type DataOptions struct {
+// The zero value is not the default: see DefaultOptions.
+type Options struct {
 	// ConnectMetaData stores what Avro cannot represent in connect.* attributes, and reads them
 	// (connect.meta.data).
 	ConnectMetaData bool
@@ -37,10 +37,19 @@ type DataOptions struct {
 	IgnoreDefaultForNullables bool
 }
 
-// DefaultDataOptions returns the defaults of the Confluent converter.
-func DefaultDataOptions() DataOptions {
-	return DataOptions{ConnectMetaData: true, FlattenSingletonUnions: true}
+// DefaultOptions returns the defaults of the Confluent converter.
+func DefaultOptions() Options {
+	return Options{ConnectMetaData: true, FlattenSingletonUnions: true}
 }
+
+// The settings that errors advise.
+const (
+	KeyEnhanced = "enhanced.avro.schema.support"
+	KeyScrub    = "scrub.invalid.names"
+)
+
+// AnythingName is the record that stands for values without a schema.
+const AnythingName = connectNamespace + ".Anything"
 
 // Names that the Confluent converter uses where Avro or Connect have none.
 const (
@@ -49,7 +58,6 @@ const (
 	mapEntryName      = "MapEntry"
 	unionName         = connectNamespace + ".Union"
 	enumParam         = connectNamespace + ".Enum"
-	anythingName      = connectNamespace + ".Anything"
 	recordDocParam    = connectNamespace + ".record.doc"
 	enumDocParam      = connectNamespace + ".enum.doc."
 	enumDefaultParam  = connectNamespace + ".enum.default."
@@ -76,7 +84,8 @@ const (
 	fixedNameParam = "avro.fixedName"
 )
 
-func isUnion(s *connect.Schema) bool {
+// IsUnion reports whether a struct stands for a union.
+func IsUnion(s *connect.Schema) bool {
 	if s.Type() != connect.TypeStruct {
 		return false
 	}
@@ -84,52 +93,54 @@ func isUnion(s *connect.Schema) bool {
 	return general || s.Name() == unionName
 }
 
-func isEnum(s *connect.Schema) bool {
+// EnumName returns the full name of the enum that a string stands for, if it does.
+func EnumName(s *connect.Schema) (string, bool) {
 	if s.Type() != connect.TypeString {
-		return false
+		return "", false
 	}
-	_, general := s.Param(generalEnumParam)
-	_, own := s.Param(enumParam)
-	return general || own
+	if name, ok := s.Param(generalEnumParam); ok {
+		return name, true
+	}
+	return s.Param(enumParam)
 }
 
-func isFixed(s *connect.Schema) bool {
-	if s.Type() != connect.TypeBytes || s.Name() == "" {
-		return false
+// FixedName returns the full name of the fixed that bytes stand for, if they do.
+func FixedName(s *connect.Schema) (string, bool) {
+	if _, sized := s.Param(fixedSizeParam); !sized || s.Type() != connect.TypeBytes || s.Name() == "" {
+		return "", false
 	}
-	_, ok := s.Param(fixedSizeParam)
-	return ok
+	if name, ok := s.Param(fixedNameParam); ok {
+		return name, true
+	}
+	return s.Name(), true
 }
 
-// stringKeys reports whether a map becomes an Avro map; others become arrays of entries.
-func (o DataOptions) stringKeys(s *connect.Schema) bool {
+// StringKeys reports whether a map becomes an Avro map; others become arrays of entries.
+func (o Options) StringKeys(s *connect.Schema) bool {
 	k := s.Key()
 	return k.Type() == connect.TypeString && (!k.Optional() || o.AllowOptionalMapKeys)
 }
 
-func (o DataOptions) enumParam() string {
+func (o Options) enumParam() string {
 	if o.GeneralizedSumType {
 		return generalEnumParam
 	}
 	return enumParam
 }
 
-// splitName splits a full name at its last dot, and scrubs it if configured.
-func (o DataOptions) splitName(full string) (name, namespace string) {
+// SplitName splits a full name at its last dot, and scrubs it if configured.
+func (o Options) SplitName(full string) (name, namespace string) {
 	parts := strings.Split(full, ".")
 	for i := range parts {
-		parts[i] = o.scrub(parts[i])
+		parts[i] = o.FieldName(parts[i])
 	}
 	last := len(parts) - 1
 	return parts[last], strings.Join(parts[:last], ".")
 }
 
-// FieldName is the name of a Connect field in Avro.
-func (o DataOptions) FieldName(name string) string { return o.scrub(name) }
-
-// scrub makes a name valid: invalid bytes become _XX as in URL encoding, blanks and .-* become _,
+// FieldName returns a name as it is in Avro. If scrubbing is on, invalid bytes become _XX as in URL encoding, blanks and .-* become _,
 // and a leading digit gets the prefix x.
-func (o DataOptions) scrub(name string) string {
+func (o Options) FieldName(name string) string {
 	if !o.ScrubInvalidNames || name == "" {
 		return name
 	}

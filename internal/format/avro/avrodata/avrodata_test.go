@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package avro
+package avrodata
 
 import (
 	"bytes"
@@ -68,14 +68,14 @@ func TestSchemaTexts(t *testing.T) {
 		{"doc", connect.NewSchema(connect.TypeInt32).Doc("how many").MustBuild(), `{"type":"int","connect.doc":"how many"}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, err := DefaultDataOptions().FromConnect(c.in)
+			a, err := DefaultOptions().FromConnect(c.in)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if a.String() != c.want {
 				t.Errorf("got  %s\nwant %s", a, c.want)
 			}
-			back, err := DefaultDataOptions().ToConnect(a, 0)
+			back, err := DefaultOptions().ToConnect(a, 0)
 			if !must(t, back, err).Equal(c.in) {
 				t.Errorf("%s did not come back the same", c.in)
 			}
@@ -87,7 +87,7 @@ func TestASecondUseOfAStructIsItsName(t *testing.T) {
 	value := connect.NewStruct("p.t.Value").Field("id", connect.Int32Schema)
 	row := value.Optional().MustBuild()
 	envelope := connect.NewStruct("p.t.Envelope").Version(2).Field("before", row).Field("after", row).MustBuild()
-	a, err := DefaultDataOptions().FromConnect(envelope)
+	a, err := DefaultOptions().FromConnect(envelope)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestDefaultsOfStructs(t *testing.T) {
 		for i, f := range fields {
 			b.Field(string(rune('a'+i)), f)
 		}
-		a, err := DefaultDataOptions().FromConnect(b.MustBuild())
+		a, err := DefaultOptions().FromConnect(b.MustBuild())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,7 +120,7 @@ func TestDefaultsOfStructs(t *testing.T) {
 	if found, err := schema.CanRead(after, before); err != nil || len(found) > 0 {
 		t.Errorf("%s cannot read %s: %v, %v", after, before, found, err)
 	}
-	back, err := DefaultDataOptions().ToConnect(after, 0)
+	back, err := DefaultOptions().ToConnect(after, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestFromConnectRefuses(t *testing.T) {
 		{"one name for two structs", connect.NewStruct("a.B").Field("o", other).Field("s", same).MustBuild(), "two different structs"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if a, err := DefaultDataOptions().FromConnect(c.in); err == nil || !strings.Contains(err.Error(), c.want) {
+			if a, err := DefaultOptions().FromConnect(c.in); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, %v", a, err)
 			}
 		})
@@ -164,19 +164,19 @@ func TestHintsFitTheirCause(t *testing.T) {
 		{"both", connect.NewStruct("A").Field("x-y", union(connect.StringSchema, enum)).MustBuild(), true, true},
 		{"two texts", union(connect.StringSchema, connect.StringSchema), false, false},
 	} {
-		_, err := DefaultDataOptions().FromConnect(c.in)
+		_, err := DefaultOptions().FromConnect(c.in)
 		if err == nil {
 			t.Errorf("%s: no error", c.name)
 			continue
 		}
-		if strings.Contains(err.Error(), keyEnhanced+"=true") != c.enhanced || strings.Contains(err.Error(), keyScrub+"=true") != c.scrubs {
+		if strings.Contains(err.Error(), KeyEnhanced+"=true") != c.enhanced || strings.Contains(err.Error(), KeyScrub+"=true") != c.scrubs {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
 }
 
 func TestScrubbedNames(t *testing.T) {
-	o := DefaultDataOptions()
+	o := DefaultOptions()
 	o.ScrubInvalidNames = true
 	for in, want := range map[string]string{"plain_1": "plain_1", "x-y z.*": "x_y_z__", "1st": "x1st", "a$b": "a_24b", "é": "_C3_A9", "": ""} {
 		if got := o.FieldName(in); got != want {
@@ -194,7 +194,7 @@ func TestScrubbedNames(t *testing.T) {
 
 // TestAvroTextsComeBack reads what others registered and writes the same text again.
 func TestAvroTextsComeBack(t *testing.T) {
-	o := DefaultDataOptions()
+	o := DefaultOptions()
 	o.Enhanced = true
 	for _, text := range []string{
 		`{"type":"record","name":"Sale","namespace":"shop","doc":"one sale","fields":[{"name":"location","type":"string","doc":"where"},{"name":"quantity","type":"int"},{"name":"delivery_id","type":"int","default":0}],"connect.name":"shop.Sale"}`,
@@ -246,7 +246,7 @@ func TestToConnectRefuses(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s, err := DefaultDataOptions().ToConnect(a, 0); err == nil || !strings.Contains(err.Error(), c.want) {
+			if s, err := DefaultOptions().ToConnect(a, 0); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, %v", s, err)
 			}
 		})
@@ -259,7 +259,7 @@ func TestEnumsAndFixed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := DefaultDataOptions()
+	o := DefaultOptions()
 	s, err := o.ToConnect(a, 3)
 	if err != nil {
 		t.Fatal(err)
@@ -295,7 +295,7 @@ func TestRecordedSchemas(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	o := DefaultDataOptions()
+	o := DefaultOptions()
 	o.ScrubInvalidNames = true
 	for line := range strings.Lines(string(lines)) {
 		s := parseConnectSchema(t, strings.TrimSpace(line))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package avro
+package avrodata
 
 import (
 	"strconv"
@@ -15,11 +15,11 @@ import (
 // of the subject, used where the text has no connect.version, and below 1 for none.
 // The schema of values without one gives nil. A schema that contains itself and a
 // null outside a union have no Connect form: both are data errors.
-func (o DataOptions) ToConnect(a *schema.Schema, version int) (*connect.Schema, error) {
-	if a.Type == schema.Record && a.FullName() == anythingName {
+func (o Options) ToConnect(a *schema.Schema, version int) (*connect.Schema, error) {
+	if a.Type == schema.Record && a.FullName() == AnythingName {
 		return nil, nil
 	}
-	t := toConnect{DataOptions: o, open: map[*schema.Schema]bool{}}
+	t := toConnect{Options: o, open: map[*schema.Schema]bool{}}
 	return t.schema(a, use{version: version})
 }
 
@@ -32,7 +32,7 @@ type use struct {
 }
 
 type toConnect struct {
-	DataOptions
+	Options
 	open   map[*schema.Schema]bool
 	unions int
 	budget budget.Budget
@@ -169,8 +169,8 @@ func (t *toConnect) enum(a *schema.Schema) *connect.Builder {
 	return b
 }
 
-// isMapEntry reports whether an array of this is a map with keys that are no strings.
-func isMapEntry(a *schema.Schema) bool {
+// IsMapEntry reports whether an array of this is a map with keys that are no strings.
+func IsMapEntry(a *schema.Schema) bool {
 	if a.Type != schema.Record {
 		return false
 	}
@@ -182,7 +182,7 @@ func isMapEntry(a *schema.Schema) bool {
 }
 
 func (t *toConnect) array(a *schema.Schema) (*connect.Builder, error) {
-	if !isMapEntry(a.Elem) {
+	if !IsMapEntry(a.Elem) {
 		elem, err := t.schema(a.Elem, use{})
 		if err != nil {
 			return nil, err
@@ -262,7 +262,7 @@ func (t *toConnect) union(a *schema.Schema, u use) (*connect.Schema, error) {
 }
 
 // branchName is the name of the field that stands for a branch of a union.
-func (o DataOptions) branchName(a *schema.Schema, i int) string {
+func (o Options) branchName(a *schema.Schema, i int) string {
 	switch {
 	case o.GeneralizedSumType:
 		return generalFieldPrefix + strconv.Itoa(i)
