@@ -20,7 +20,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/server"
 )
 
@@ -47,6 +47,6 @@ func Main(plugins List) {
 // Validator returns the validation of a worker with default settings, for use offline. It accepts
 // exactly what tasks accept. Placeholders that cannot be resolved are warnings, since only the
 // worker may have their values.
-func Validator(plugins List) (*worker.Validator, error) {
+func Validator(plugins List) (*validate.Validator, error) {
 	return server.DefaultValidator(plugins.create)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -156,7 +156,7 @@ func TestValidationAndTaskAgreeOnRules(t *testing.T) {
 }
 
 // agree checks that validation and the creation of a task have the same result, and returns the errors.
-func agree(t *testing.T, check *worker.Validator, config map[string]string, key string) string {
+func agree(t *testing.T, check *validate.Validator, config map[string]string, key string) string {
 	t.Helper()
 	infos, err := check.Validate(config)
 	refused := ""

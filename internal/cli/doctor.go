@@ -16,6 +16,8 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/server"
 )
@@ -92,12 +94,12 @@ func checkFile(ctx context.Context, w io.Writer, plugins server.Plugins, path st
 		fatal, err := source.Doctor(ctx, props, w)
 		return !fatal, err
 	}
-	errs, ok := worker.Probe(ctx, check.Plugins, props)
+	errs, ok := validate.Probe(ctx, check.Plugins, props)
 	if !ok {
 		fmt.Fprintf(w, "%s: this connector has no further checks\n", path)
 		return true, nil
 	}
-	hide := worker.Redactor(check.Plugins, c.Config, props)
+	hide := secrets.Masker{Plugins: check.Plugins, Elsewhere: true}.Redactor(c.Config, props).Hide
 	for _, e := range errs {
 		fmt.Fprintf(w, "%s: %s\n", path, hide(e.Error()))
 	}
@@ -114,7 +116,7 @@ func checkConflicts(ctx context.Context, w io.Writer, plugins server.Plugins, ur
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	var infos worker.ConfigInfos
+	var infos validate.ConfigInfos
 	if client.New(url).Call(ctx, http.MethodPut, client.Path("connector-plugins", class, "config", "validate"), c.Config, &infos) != nil {
 		return true
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/server"
 )
 
@@ -26,7 +26,7 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			hide := worker.Redactor(o.Plugins, o.Config, o.Config)
+			hide := secrets.Masker{Plugins: o.Plugins, Elsewhere: true}.Redactor(o.Config, o.Config).Hide
 			steps, err := runtime.Explain(o)
 			if err != nil {
 				return exit.Invalidf("%s: %s", args[0], hide(err.Error()))
@@ -42,7 +42,7 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 
 // explain writes a sentence for each step, the topics that it needs, and the whole as a Mermaid graph.
 func explain(w io.Writer, o runtime.TaskOptions, steps []runtime.StepPlan) {
-	from, to := runtime.Endpoints(o.Plugins, worker.Mask(o.Plugins, o.Config))
+	from, to := runtime.Endpoints(o.Plugins, secrets.Mask(o.Plugins, o.Config))
 	fmt.Fprintf(w, "%s reads %s.\n\n", o.Connector, from)
 	for i, s := range steps {
 		fmt.Fprintf(w, "%2d. %s: %s.\n", i+1, s.Alias, s.Text)

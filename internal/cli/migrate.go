@@ -19,7 +19,7 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/migrate"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/server"
 )
@@ -79,7 +79,7 @@ func (f *migrateFlags) run(ctx context.Context, plugins server.Plugins, out io.W
 	if err := requireTransactions(ctx, target.Cluster()); err != nil {
 		return err
 	}
-	providers, errs := worker.NewProviders(from.List("config.providers"), from.Raw(), config.ParseProperties)
+	providers, errs := secrets.NewProviders(from.List("config.providers"), from.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
 		return exit.Invalidf("%w", errs)
 	}

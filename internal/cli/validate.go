@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/server"
 )
@@ -27,14 +28,16 @@ func newValidate(plugins server.Plugins) *cobra.Command {
 			}
 			return cobra.MinimumNArgs(1)(cmd, files)
 		},
-		RunE: func(cmd *cobra.Command, files []string) error { return validate(cmd.OutOrStdout(), plugins, f, files) },
+		RunE: func(cmd *cobra.Command, files []string) error {
+			return validateAll(cmd.OutOrStdout(), plugins, f, files)
+		},
 	}
 	cmd.Flags().StringVarP(&f.file, "config", "c", "", "worker settings, a .properties or YAML file; they apply to the connectors")
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unknown worker settings as errors")
 	return cmd
 }
 
-func validate(w io.Writer, plugins server.Plugins, f runFlags, files []string) error {
+func validateAll(w io.Writer, plugins server.Plugins, f runFlags, files []string) error {
 	check, err := server.DefaultValidator(plugins)
 	if f.file != "" {
 		check, err = validateWorker(w, plugins, f)
@@ -48,7 +51,7 @@ func validate(w io.Writer, plugins server.Plugins, f runFlags, files []string) e
 		c, _ := config.ReadConnector(f) // validateFile reports the error
 		configs[i] = c.Config
 	}
-	conflicts := check.Conflicts(configs)
+	conflicts := worker.Conflicts(check.Plugins, check.Providers, configs)
 	for i, f := range files {
 		if !printConflicts(w, f, conflicts[i]) || !validateFile(w, check, f) {
 			bad++
@@ -61,7 +64,7 @@ func validate(w io.Writer, plugins server.Plugins, f runFlags, files []string) e
 }
 
 // printConflicts reports whether none of the conflicts of a file is an error.
-func printConflicts(w io.Writer, path string, all []worker.Conflict) (accepted bool) {
+func printConflicts(w io.Writer, path string, all []validate.Conflict) (accepted bool) {
 	accepted = true
 	for _, c := range all {
 		level := "warning"
@@ -74,7 +77,7 @@ func printConflicts(w io.Writer, path string, all []worker.Conflict) (accepted b
 }
 
 // validateWorker prints the warnings about worker settings, and returns the validation of a worker that has them.
-func validateWorker(w io.Writer, plugins server.Plugins, f runFlags) (*worker.Validator, error) {
+func validateWorker(w io.Writer, plugins server.Plugins, f runFlags) (*validate.Validator, error) {
 	settings, unknown, err := f.settings()
 	if err != nil {
 		return nil, err
@@ -91,7 +94,7 @@ func validateWorker(w io.Writer, plugins server.Plugins, f runFlags) (*worker.Va
 }
 
 // validateFile prints the errors and warnings of a file and reports whether it is valid.
-func validateFile(w io.Writer, check *worker.Validator, path string) bool {
+func validateFile(w io.Writer, check *validate.Validator, path string) bool {
 	c, err := config.ReadConnector(path)
 	if err != nil {
 		fmt.Fprintln(w, err)

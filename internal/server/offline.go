@@ -12,7 +12,8 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/process"
 )
 
@@ -29,7 +30,7 @@ func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFil
 		_ = json.Unmarshal(text, &running) // without it, the default addresses are tried
 	}
 	d.schemas.url = cmp.Or(d.schemas.url, running.Registry, defaultRegistry)
-	providers, errs := worker.NewProviders(settings.List("config.providers"), settings.Raw(), config.ParseProperties)
+	providers, errs := secrets.NewProviders(settings.List("config.providers"), settings.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
 		return runtime.TaskOptions{}, exit.Invalidf("%w", errs)
 	}
@@ -49,17 +50,17 @@ func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFil
 
 // NewValidator returns the validation of a worker with these settings, for use offline. It accepts exactly what tasks
 // accept. Placeholders that cannot be resolved are warnings, since only the worker may have their values.
-func NewValidator(plugins Plugins, s config.Settings) (*worker.Validator, error) {
-	providers, errs := worker.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
+func NewValidator(plugins Plugins, s config.Settings) (*validate.Validator, error) {
+	providers, errs := secrets.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
 	d := Server{settings: s}
-	return &worker.Validator{
-		Plugins: plugins.Offline(), Override: worker.OverridePolicy{Name: "All"},
+	return &validate.Validator{
+		Plugins: plugins.Offline(), Override: validate.OverridePolicy{Name: "All"},
 		Providers: providers, Elsewhere: true, Settings: d.runtimeSettings(),
 	}, errs.OrNil()
 }
 
 // DefaultValidator is NewValidator for a worker with default settings.
-func DefaultValidator(plugins Plugins) (*worker.Validator, error) {
+func DefaultValidator(plugins Plugins) (*validate.Validator, error) {
 	s, _, err := config.Load(config.Sources{})
 	if err != nil {
 		return nil, err

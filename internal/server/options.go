@@ -15,7 +15,9 @@ import (
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/server/datadir"
 )
@@ -23,7 +25,7 @@ import (
 // workerOptions converts the settings to the options of the worker.
 func (d *Server) workerOptions(plugins *connect.Plugins) (worker.Options, error) {
 	s := d.settings
-	providers, errs := worker.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
+	providers, errs := secrets.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
 		return worker.Options{}, exit.Invalidf("worker configuration is invalid and contains the following %d error(s):\n%w", len(errs), errs)
 	}
@@ -41,7 +43,7 @@ func (d *Server) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 		Tracking: s.Bool("topic.tracking.enable"), TrackingReset: s.Bool("topic.tracking.allow.reset"),
 		ShowSecrets:  !s.Bool(config.MaskSecrets),
 		GracefulStop: s.Millis("task.shutdown.graceful.timeout.ms"),
-		Override:     worker.OverridePolicy{Name: s.String("connector.client.config.override.policy"), Allowed: s.List("connector.client.config.override.allowlist")},
+		Override:     validate.OverridePolicy{Name: s.String("connector.client.config.override.policy"), Allowed: s.List("connector.client.config.override.allowlist")},
 		Membership:   membership,
 		SessionKeys: topics.SessionKeyOptions{
 			Algorithm: s.String("inter.worker.key.generation.algorithm"), Bits: s.Int("inter.worker.key.size"), TTL: s.Millis("inter.worker.key.ttl.ms"),

@@ -21,6 +21,7 @@ import (
 	"github.com/connectd/connectd/internal/broker"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
@@ -284,7 +285,7 @@ func (d *Server) Apply(ctx context.Context, files []config.ConnectorFile) error 
 		var err error
 		if f.InitialState != "" {
 			_, err = d.worker.Create(ctx, f.Name, f.Config, targetOf(f.InitialState))
-			var p *worker.Problem
+			var p *problem.Error
 			if errors.As(err, &p) && p.Status == 409 {
 				_, _, err = d.worker.Put(ctx, f.Name, f.Config)
 			}

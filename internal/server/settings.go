@@ -8,7 +8,7 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/secrets"
 )
 
 // LoadSettings loads the worker settings, and returns them with those that are ignored. The error lists all invalid ones.
@@ -32,7 +32,7 @@ func resolveSettings(props map[string]string) (map[string]string, connect.Config
 		return props, nil, nil
 	}
 	c, _ := config.Keys.Parse(props) // config.Load reports invalid settings
-	providers, errs := worker.NewProviders(c.List("config.providers"), props, config.ParseProperties)
+	providers, errs := secrets.NewProviders(c.List("config.providers"), props, config.ParseProperties)
 	if len(errs) > 0 {
 		return nil, nil, errs
 	}

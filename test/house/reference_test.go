@@ -40,7 +40,7 @@ func members(t *testing.T, all []source) string {
 	t.Helper()
 	rows := []string{}
 	for _, s := range all {
-		if s.isTest() || s.dir() != "internal/engine/rest" && s.dir() != "internal/engine/worker" {
+		if s.isTest() || !strings.HasPrefix(s.path, "internal/engine/") {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

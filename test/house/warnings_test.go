@@ -16,6 +16,7 @@ import (
 var onlyWarnings = []string{
 	"connectors/", "transforms/", "internal/format/", "internal/expr/", "internal/kafka/",
 	"internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/",
+	"internal/engine/secrets/", "internal/engine/validate/",
 }
 
 // mayBeLogged are the messages that may be logged as errors there, with the reason.

@@ -20,7 +20,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // extensions are those of the connector files in a directory.
@@ -198,7 +198,7 @@ func inventedMask(old, wanted map[string]string) string {
 }
 
 // passwordsOf returns the settings that the plugins of the worker declare as passwords.
-func passwordsOf(infos *worker.ConfigInfos) []string {
+func passwordsOf(infos *validate.ConfigInfos) []string {
 	var out []string
 	for _, c := range infos.Configs {
 		if c.Definition != nil && c.Definition.Type == string(connect.TypeConfigPassword) {
@@ -209,12 +209,12 @@ func passwordsOf(infos *worker.ConfigInfos) []string {
 }
 
 // validate lets the worker validate a configuration, and returns all mistakes as one error.
-func (s *session) validate(ctx context.Context, f config.ConnectorFile) (*worker.ConfigInfos, error) {
+func (s *session) validate(ctx context.Context, f config.ConnectorFile) (*validate.ConfigInfos, error) {
 	class := f.Config["connector.class"]
 	if class == "" {
 		return nil, exit.Invalidf("connector.class is missing")
 	}
-	var infos worker.ConfigInfos
+	var infos validate.ConfigInfos
 	if err := s.Call(ctx, http.MethodPut, client.Path("connector-plugins", class, "config", "validate"), f.Config, &infos); err != nil {
 		return nil, err
 	}

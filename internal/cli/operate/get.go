@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -87,7 +88,7 @@ func (s *session) getOne(ctx context.Context, plugins func() *connect.Plugins, n
 			return err
 		}
 		var rows [][]string
-		shown := worker.Mask(plugins(), c.Info.Config) // Kafka Connect returns secrets
+		shown := secrets.Mask(plugins(), c.Info.Config) // Kafka Connect returns secrets
 		for _, key := range slices.Sorted(maps.Keys(shown)) {
 			rows = append(rows, []string{key, shown[key]})
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/secrets"
 )
 
 // Actions of a plan.
@@ -48,8 +48,8 @@ type difference struct {
 // reports masks instead of secrets: a secret that is masked counts as the same. passwords are settings that are secrets in
 // any case.
 func compare(plugins *connect.Plugins, passwords []string, old, wanted map[string]string) []difference {
-	shownOld, shownNew := worker.Mask(plugins, old, passwords...), worker.Mask(plugins, wanted, passwords...)
-	old, wanted = worker.MaskKeys(old), worker.MaskKeys(wanted)
+	shownOld, shownNew := secrets.Mask(plugins, old, passwords...), secrets.Mask(plugins, wanted, passwords...)
+	old, wanted = secrets.MaskKeys(old), secrets.MaskKeys(wanted)
 	keys := map[string]string{}
 	maps.Copy(keys, old)
 	maps.Copy(keys, wanted)

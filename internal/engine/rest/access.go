@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -118,7 +119,7 @@ func (c *caller) check(need right, connector string) error {
 }
 
 func (c *caller) refused(need right, object string) error {
-	return &worker.Problem{Status: http.StatusForbidden, Message: fmt.Sprintf("User %s does not have the right %q for %s. Rights are granted in the worker's rest.roles.file.", c.user, need, object)}
+	return &problem.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("User %s does not have the right %q for %s. Rights are granted in the worker's rest.roles.file.", c.user, need, object)}
 }
 
 // visible returns the connectors that the caller can read.

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
 )
 
 // errorBody is the body of every error.
@@ -20,10 +20,10 @@ type errorBody struct {
 }
 
 // answer writes a result or an error. It is the only function that maps errors to a status: a
-// *worker.Problem has its own, all others are 500, as in Kafka Connect.
+// *problem.Error has its own, all others are 500, as in Kafka Connect.
 func answer(w http.ResponseWriter, result any, err error) {
 	if err != nil {
-		p := problem(err)
+		p := problemOf(err)
 		write(w, p.Status, errorBody{p.Status, p.Message})
 		return
 	}
@@ -43,19 +43,19 @@ func answer(w http.ResponseWriter, result any, err error) {
 	write(w, r.status, r.body)
 }
 
-func problem(err error) *worker.Problem {
-	var p *worker.Problem
+func problemOf(err error) *problem.Error {
+	var p *problem.Error
 	if errors.As(err, &p) {
 		return p
 	}
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
-		return &worker.Problem{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("Request body exceeds the limit of %d bytes", tooLarge.Limit)}
+		return &problem.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("Request body exceeds the limit of %d bytes", tooLarge.Limit)}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &worker.Problem{Status: http.StatusInternalServerError, Message: "Request timed out. " + err.Error()}
+		return &problem.Error{Status: http.StatusInternalServerError, Message: "Request timed out. " + err.Error()}
 	}
-	return &worker.Problem{Status: http.StatusInternalServerError, Message: err.Error()}
+	return &problem.Error{Status: http.StatusInternalServerError, Message: err.Error()}
 }
 
 func write(w http.ResponseWriter, status int, body any) {

@@ -179,7 +179,7 @@ func resetOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	return map[string]string{"message": message}, err
 }
 
-func validate(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func validateConfig(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	members, err := decodeMembers(r)
 	if err != nil {
 		return nil, err

@@ -15,8 +15,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/connectorjson"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/textfile"
 )
@@ -141,11 +142,11 @@ func (m *members) UnmarshalJSON(text []byte) error {
 		if err := dec.Decode(&value); err != nil {
 			return err
 		}
-		if name, _ := key.(string); len(*m) < worker.MostKeys || (*m)[name] != nil {
+		if name, _ := key.(string); len(*m) < validate.MostKeys || (*m)[name] != nil {
 			(*m)[name] = value
 			continue
 		}
-		return worker.TooManyKeys()
+		return validate.TooManyKeys()
 	}
 	return nil
 }
@@ -207,7 +208,7 @@ func flatten(members members) (map[string]*string, error) {
 
 // invalidConfig returns the error for a configuration; mistakes has one on each line.
 func invalidConfig(mistakes string) error {
-	return &worker.Problem{Status: http.StatusBadRequest, Message: fmt.Sprintf("Connector configuration is invalid and contains the following %d error(s):\n%s", strings.Count(mistakes, "\n")+1, mistakes)}
+	return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Connector configuration is invalid and contains the following %d error(s):\n%s", strings.Count(mistakes, "\n")+1, mistakes)}
 }
 
 // decodePatch decodes a patch, in which null removes a setting. A list of transforms, or an object of

@@ -8,16 +8,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // validating is a herder that finds no errors.
 type validating struct{ herder }
 
-func (h *validating) Validate(_ context.Context, _ string, config map[string]string) (*worker.ConfigInfos, error) {
+func (h *validating) Validate(_ context.Context, _ string, config map[string]string) (*validate.ConfigInfos, error) {
 	h.config = config
-	return &worker.ConfigInfos{Configs: []worker.ConfigInfo{{Value: worker.ConfigValue{Name: "b"}}}}, nil
+	return &validate.ConfigInfos{Configs: []validate.ConfigInfo{{Value: validate.ConfigValue{Name: "b"}}}}, nil
 }
 
 // TestNullValues checks that null is an error of its setting, also where a form sends several empty fields.
@@ -29,7 +29,7 @@ func TestNullValues(t *testing.T) {
 		t.Errorf("PUT returned %d %s", w.Code, w.Body)
 	}
 	w = ask(s, "PUT", "/connector-plugins/p/config/validate", `{"b":null,"x":"1","a":null}`)
-	var infos worker.ConfigInfos
+	var infos validate.ConfigInfos
 	testkit.Must(t, json.Unmarshal(w.Body.Bytes(), &infos))
 	if w.Code != 200 || infos.ErrorCount != 2 || len(infos.Configs) != 2 || len(infos.Errors()) != 2 || len(h.config) != 1 {
 		t.Errorf("validate returned %d %s for %v", w.Code, w.Body, h.config)

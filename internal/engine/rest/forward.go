@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -121,7 +122,7 @@ func locate(ctx context.Context, h Herder, r *http.Request, by handledBy) (strin
 		target, err = h.Leader(ctx) // has read the latest configurations, and answers requests for unknown tasks
 	}
 	if err != nil && (ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
-		err = &worker.Problem{Status: http.StatusConflict, Message: noTarget}
+		err = &problem.Error{Status: http.StatusConflict, Message: noTarget}
 	}
 	return target, err
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -178,7 +179,7 @@ func TestForwarding(t *testing.T) {
 func TestForwardedErrors(t *testing.T) {
 	g, m := startGroup(t, 2)
 	g.elect(m[1].url, m[1].url)
-	m[1].err = &worker.Problem{Status: 412, Message: "changed"}
+	m[1].err = &problem.Error{Status: 412, Message: "changed"}
 	if resp, body := request(t, "PUT", m[0].url+"/connectors/a/config", "{}", "If-Match", `"7"`); resp.StatusCode != 412 || body != `{"error_code":412,"message":"changed"}`+"\n" {
 		t.Errorf("returned %d %s", resp.StatusCode, body)
 	}

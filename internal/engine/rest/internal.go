@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -58,7 +59,7 @@ func (s *Server) internalRoutes() {
 }
 
 // call sends a request of this worker to another one, and returns the body of a successful response. An error of the other
-// worker is a *worker.Problem with its status and message. timeout limits the time until the response begins.
+// worker is a *problem.Error with its status and message. timeout limits the time until the response begins.
 func (s *Server) call(ctx context.Context, h Herder, peer, method, path string, body []byte, timeout time.Duration) (io.ReadCloser, error) {
 	if !s.peers.ready(peer) {
 		return nil, failure(peer, nil, errLate)
@@ -103,7 +104,7 @@ func failure(peer string, resp *http.Response, err error) error {
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBody)).Decode(&body); err != nil {
 		return fmt.Errorf("worker %s answers with status %s", workerID(peer), resp.Status)
 	}
-	return &worker.Problem{Status: resp.StatusCode, Message: body.Message}
+	return &problem.Error{Status: resp.StatusCode, Message: body.Message}
 }
 
 // cancelling is a body that ends its request when it is closed.

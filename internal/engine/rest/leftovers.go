@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -17,7 +18,7 @@ import (
 func deleteConnector(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	name, drop := r.PathValue("name"), r.URL.Query().Get("drop")
 	if drop != "" && drop != "true" && drop != "false" {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "Query parameter drop must be true or false, not " + strconv.Quote(drop)}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter drop must be true or false, not " + strconv.Quote(drop)}
 	}
 	if err := h.Delete(ctx, name, conditions(r)...); err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func getLeftovers(ctx context.Context, h Herder, r *http.Request) (any, error) {
 func dropLeftovers(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	name := r.PathValue("name")
 	if !h.HasLeft(name) {
-		return nil, &worker.Problem{Status: http.StatusNotFound, Message: "Connector " + name + " has left nothing that the worker remembers"}
+		return nil, &problem.Error{Status: http.StatusNotFound, Message: "Connector " + name + " has left nothing that the worker remembers"}
 	}
 	return h.DropLeftovers(ctx, name)
 }

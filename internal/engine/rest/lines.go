@@ -35,7 +35,7 @@ func (s *stream) send(w http.ResponseWriter) {
 	}
 	out.start()
 	if err != nil {
-		text, _ := encode(errorBody{problem(err).Status, problem(err).Message})
+		text, _ := encode(errorBody{problemOf(err).Status, problemOf(err).Message})
 		_, _ = out.buf.Write(text)
 	}
 	out.renew()

@@ -18,6 +18,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/format"
@@ -59,7 +60,7 @@ func startIdle(b *testing.B, connectors int) *worker.Worker {
 	registry := metrics.NewRegistry(nil)
 	fill(b, config, status, registry, connectors)
 	w, err := worker.Start(ctx, worker.Options{
-		Group: "g", ID: "127.0.0.1:8083", Plugins: plugins, Cluster: cluster, Clusters: &kafka.Clusters{}, Providers: worker.Providers{}, Metrics: registry,
+		Group: "g", ID: "127.0.0.1:8083", Plugins: plugins, Cluster: cluster, Clusters: &kafka.Clusters{}, Providers: secrets.Providers{}, Metrics: registry,
 		Config: topics.ConfigOptions{Options: config, TransactionalID: brokertest.Name(b, "leader")}, Offsets: topic("offsets", 25), Status: status,
 		StateDir: b.TempDir(), GracefulStop: time.Minute,
 	})

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
 )
 
 // loggers returns the names of all loggers.
@@ -40,7 +40,7 @@ func (s *Server) getLevel(_ context.Context, h Herder, r *http.Request) (any, er
 	if own := s.equivalents(h, name); len(own) > 0 {
 		return s.o.Levels.body(own[0]), nil
 	}
-	return nil, &worker.Problem{Status: http.StatusNotFound, Message: "Logger " + name + " not found."}
+	return nil, &problem.Error{Status: http.StatusNotFound, Message: "Logger " + name + " not found."}
 }
 
 // setLevel returns the loggers that it has changed; none for an unknown logger.
@@ -54,11 +54,11 @@ func (s *Server) setLevel(ctx context.Context, h Herder, r *http.Request) (any, 
 		return nil, err
 	}
 	if body.Level == nil {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "Desired 'level' parameter was not specified in request."}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Desired 'level' parameter was not specified in request."}
 	}
 	level, ok := levelNames[strings.ToUpper(*body.Level)]
 	if !ok {
-		return nil, &worker.Problem{Status: http.StatusNotFound, Message: "invalid log level '" + *body.Level + "'."}
+		return nil, &problem.Error{Status: http.StatusNotFound, Message: "invalid log level '" + *body.Level + "'."}
 	}
 	name, all := r.PathValue("logger"), s.loggers(h)
 	callerOf(ctx).newLevel = levelName(level)

@@ -8,11 +8,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
 )
 
 // errNotLocal is the response to a foreign request on a loopback listener.
-var errNotLocal = &worker.Problem{Status: http.StatusForbidden, Message: "This listener only accepts local requests, but the Host or Origin header names another host."}
+var errNotLocal = &problem.Error{Status: http.StatusForbidden, Message: "This listener only accepts local requests, but the Host or Origin header names another host."}
 
 // GuardLoopback protects the handler of another listener as the REST API is protected: on a loopback address, it refuses
 // requests with a foreign Host or Origin header, which web pages can send by DNS rebinding or across sites.

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -205,7 +206,7 @@ func (s *Server) entriesAt(ctx context.Context, h Herder, peer string, q *stateQ
 				yield(worker.StateEntry{}, fmt.Errorf("worker %s has stopped to answer: %w", workerID(peer), err))
 				return
 			case e.Code != 0:
-				yield(worker.StateEntry{}, &worker.Problem{Status: e.Code, Message: e.Message})
+				yield(worker.StateEntry{}, &problem.Error{Status: e.Code, Message: e.Message})
 				return
 			}
 			if !yield(worker.StateEntry{Task: e.Task, Cursor: worker.StateCursor{Partition: e.Partition, Position: e.Position}, Only: e.Only, JSON: e.Entry}, nil) {

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // tapAll shows the tasks of a connector on all workers. It also taps workers that run none of them, since tasks may move
@@ -100,9 +100,9 @@ func (s *Server) tapOthers(ctx context.Context, h Herder, path string, running [
 			}
 		})
 	}
-	var p *worker.Problem
+	var p *problem.Error
 	if failed != nil && !errors.As(failed, &p) {
-		return &worker.Problem{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("Cannot show the records of all tasks: %v", failed)}
+		return &problem.Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("Cannot show the records of all tasks: %v", failed)}
 	}
 	return failed
 }

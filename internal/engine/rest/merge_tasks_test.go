@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
@@ -48,7 +49,7 @@ func TestSignalsToOtherWorkers(t *testing.T) {
 			t.Errorf("worker %d receives %s", i, got)
 		}
 	}
-	m[2].err = &worker.Problem{Status: 400, Message: "rejected"}
+	m[2].err = &problem.Error{Status: 400, Message: "rejected"}
 	if resp, body := request(t, "POST", m[0].url+"/connectors/a/signals", signal); resp.StatusCode != 400 || !strings.Contains(body, "rejected") {
 		t.Errorf("a rejected signal returns %d %s", resp.StatusCode, body)
 	}
@@ -96,7 +97,7 @@ func TestTapOfAllWorkers(t *testing.T) {
 	if _, body := request(t, "GET", path+"1", ""); strings.Count(body, "\n") != 1 {
 		t.Errorf("with a limit of 1, it returned %s", body)
 	}
-	m[2].err = &worker.Problem{Status: 429, Message: "too many taps"}
+	m[2].err = &problem.Error{Status: 429, Message: "too many taps"}
 	if resp, body := request(t, "GET", path+"6", ""); resp.StatusCode != 429 || !strings.Contains(body, "too many taps") {
 		t.Errorf("if another worker refuses the tap, it returned %d %s", resp.StatusCode, body)
 	}
@@ -115,7 +116,7 @@ func (m *member) StateHere(string) (worker.StateHere, error) {
 // ReadStateHere returns three entries in each partition. A key is in the partition of its number only.
 func (m *member) ReadStateHere(_ context.Context, _ string, q worker.StateQuery, fn func(worker.StateEntry) bool) error {
 	if q.Step == "broken" && m.index() == 1 {
-		return &worker.Problem{Status: 500, Message: "the disk is broken"}
+		return &problem.Error{Status: 500, Message: "the disk is broken"}
 	}
 	for _, p := range []int32{int32(m.index()), int32(m.index() + 3)} {
 		for i := range byte(3) {
@@ -162,7 +163,7 @@ func TestStateOfAllWorkers(t *testing.T) {
 			t.Errorf("%s returns %d %s, want %s", path, resp.StatusCode, body, want)
 		}
 	}
-	m[0].err = &worker.Problem{Status: 409, Message: "closed"}
+	m[0].err = &problem.Error{Status: 409, Message: "closed"}
 	for path, want := range map[string]int{path: 409, path + "/sum": 409, path + "/sum/4": 200, path + "/sum/7": 409} {
 		if resp, body := request(t, "GET", path, ""); resp.StatusCode != want {
 			t.Errorf("while a task restores its state, %s returns %d %s, want %d", path, resp.StatusCode, body, want)

@@ -18,6 +18,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -105,8 +106,8 @@ var operations = map[string]operation{
 	"PATCH /connectors/{name}/offsets":                {id: "alterConnectorOffsets", summary: "Alter the offsets for the specified connector", query: map[string]any{"state": ""}, request: connectorOffsets{}, response: message{}},
 	"DELETE /connectors/{name}/offsets":               {id: "resetConnectorOffsets", summary: "Reset the offsets for the specified connector", response: message{}},
 	"GET /connector-plugins":                          {id: "listConnectorPlugins", summary: "List all connector plugins installed", query: map[string]any{"connectorsOnly": true}, response: []pluginEntry{}},
-	"GET /connector-plugins/{plugin}/config":          {id: "getConnectorConfigDef", summary: "Get the configuration definition for the specified pluginName", response: []worker.Definition{}},
-	"PUT /connector-plugins/{plugin}/config/validate": {id: "validateConfigs", summary: "Validate the provided configuration against the configuration definition for the specified pluginName", request: settings{}, response: worker.ConfigInfos{}},
+	"GET /connector-plugins/{plugin}/config":          {id: "getConnectorConfigDef", summary: "Get the configuration definition for the specified pluginName", response: []validate.Definition{}},
+	"PUT /connector-plugins/{plugin}/config/validate": {id: "validateConfigs", summary: "Validate the provided configuration against the configuration definition for the specified pluginName", request: settings{}, response: validate.ConfigInfos{}},
 	"GET /admin/loggers":                              {id: "listLoggers", summary: "List the current loggers and their levels", response: map[string]levelBody{}},
 	"GET /admin/loggers/{logger}":                     {id: "getLogger", summary: "Get the log level for the specified logger", response: levelBody{}},
 	"PUT /admin/loggers/{logger}":                     {id: "setLevel", summary: "Set the log level for the specified logger", query: map[string]any{"scope": "worker"}, request: setLevelRequest{}, response: []string{}, status: []int{200, 204}},

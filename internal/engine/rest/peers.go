@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -191,7 +192,7 @@ func forwardProblem(err error, r *http.Request, target string, sent bool) error 
 	if sent && !repeatable(r) {
 		text += fmt.Sprintf(". The worker at %s may or may not have handled the request: check its effect before you repeat it", target)
 	}
-	return &worker.Problem{Status: http.StatusInternalServerError, Message: text}
+	return &problem.Error{Status: http.StatusInternalServerError, Message: text}
 }
 
 // sameHost returns a URL with the scheme and host of a request: clients may not reach the worker that has responded.

@@ -7,7 +7,8 @@ import (
 	"net/http"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // pluginEntry is one element of GET /connector-plugins.
@@ -80,9 +81,9 @@ func (s *Server) listPlugins(_ context.Context, _ Herder, r *http.Request) (any,
 // pluginConfig returns the settings of a plugin, followed by those of the framework.
 func (s *Server) pluginConfig(_ context.Context, _ Herder, r *http.Request) (any, error) {
 	name := r.PathValue("plugin")
-	keys, ok := worker.PluginKeys(s.o.Plugins, name)
+	keys, ok := validate.PluginKeys(s.o.Plugins, name)
 	if !ok {
-		return nil, &worker.Problem{Status: http.StatusNotFound, Message: "Unknown plugin " + name + "."}
+		return nil, &problem.Error{Status: http.StatusNotFound, Message: "Unknown plugin " + name + "."}
 	}
-	return worker.Describe(keys), nil
+	return validate.Describe(keys), nil
 }

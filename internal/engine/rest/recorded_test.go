@@ -24,6 +24,7 @@ import (
 	"github.com/connectd/connectd/connectors/file"
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/format"
@@ -115,7 +116,7 @@ func startLive(t *testing.T) live {
 			Converters: map[string]string{"key.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter": "org.apache.kafka.connect.json.JsonConverter"},
 		},
 		Config: topics.ConfigOptions{Options: topic("configs", 1), TransactionalID: "connect-cluster-" + group}, Offsets: topic("offsets", 25), Status: topic("status", 5),
-		StateDir: filepath.Join(dir, "state"), Providers: worker.Providers{}, Tracking: true, TrackingReset: true, GracefulStop: 5 * time.Second, Log: log,
+		StateDir: filepath.Join(dir, "state"), Providers: secrets.Providers{}, Tracking: true, TrackingReset: true, GracefulStop: 5 * time.Second, Log: log,
 	})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, w.Stop(testkit.Deadline(t))) })

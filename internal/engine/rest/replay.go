@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -18,7 +19,7 @@ func getReplayed(ctx context.Context, h Herder, r *http.Request) (any, error) {
 func postReplay(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	var q worker.ReplayRequest
 	if err := decodeObject(r.Body, &q); err != nil {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + ` (the form is {"records": ["partition:offset"]} or {"all": true})`}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + ` (the form is {"records": ["partition:offset"]} or {"all": true})`}
 	}
 	if q.To != "" {
 		if err := callerOf(ctx).checkTopic(h, change, q.To); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -60,8 +61,8 @@ func (*tenants) ReadState(_ context.Context, _ string, _ worker.StateQuery, fn f
 	return nil
 }
 
-func (*tenants) Validate(context.Context, string, map[string]string) (*worker.ConfigInfos, error) {
-	return &worker.ConfigInfos{}, nil
+func (*tenants) Validate(context.Context, string, map[string]string) (*validate.ConfigInfos, error) {
+	return &validate.ConfigInfos{}, nil
 }
 
 // protected returns a server with someRoles that accepts every user with the password "pw-marker", and its log.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/ui"
 )
 
@@ -60,7 +60,7 @@ func (s *Server) route() {
 		"/connectors/{name}/state/{step}/{key...}":    {"GET": {records, anyWorker, s.getState}},
 		"/connector-plugins":                          {"GET": {anyone, anyWorker, s.listPlugins}},
 		"/connector-plugins/{plugin}/config":          {"GET": {anyone, anyWorker, s.pluginConfig}},
-		"/connector-plugins/{plugin}/config/validate": {"PUT": {change, anyWorker, validate}},
+		"/connector-plugins/{plugin}/config/validate": {"PUT": {change, anyWorker, validateConfig}},
 		"/admin/loggers":                              {"GET": {read, anyWorker, s.listLevels}},
 		"/admin/loggers/{logger}":                     {"GET": {read, anyWorker, s.getLevel}, "PUT": {operate, anyWorker, s.setLevel}},
 		"/openapi.json":                               {"GET": {anyone, anyWorker, getOpenAPI}},
@@ -172,12 +172,12 @@ func repeatedParameter(r *http.Request) error {
 	query := r.URL.Query()
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if len(query[name]) > 1 && name != "expand" {
-			return &worker.Problem{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter %q is given more than once: %s", name, strings.Join(query[name], ", "))}
+			return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter %q is given more than once: %s", name, strings.Join(query[name], ", "))}
 		}
 	}
 	return nil
 }
 
 func frameworkError(status int) error {
-	return &worker.Problem{Status: status, Message: "HTTP " + statusLine(status)}
+	return &problem.Error{Status: status, Message: "HTTP " + statusLine(status)}
 }

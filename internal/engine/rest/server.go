@@ -19,8 +19,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/ui"
 )
@@ -58,7 +60,7 @@ type Herder interface {
 	ReadStateHere(ctx context.Context, name string, q worker.StateQuery, fn func(worker.StateEntry) bool) error
 	ResetState(ctx context.Context, name, step string) (string, error)
 	Signal(ctx context.Context, name string, s connect.Signal) error
-	Validate(ctx context.Context, plugin string, config map[string]string) (*worker.ConfigInfos, error)
+	Validate(ctx context.Context, plugin string, config map[string]string) (*validate.ConfigInfos, error)
 	Reports(connector string) map[string]map[int]worker.TaskReport
 	Overview(since int64) worker.Overview
 	Pipeline(name string) (worker.Pipeline, error)
@@ -182,9 +184,9 @@ func (s *Server) await(ctx context.Context) (Herder, error) {
 	case <-s.ready:
 		return s.herder, nil
 	case <-s.closing:
-		return nil, &worker.Problem{Status: http.StatusServiceUnavailable, Message: "Worker is shutting down."}
+		return nil, &problem.Error{Status: http.StatusServiceUnavailable, Message: "Worker is shutting down."}
 	case <-ctx.Done():
-		return nil, &worker.Problem{Status: http.StatusServiceUnavailable, Message: "Request timed out. The worker is still starting up; see its log for details."}
+		return nil, &problem.Error{Status: http.StatusServiceUnavailable, Message: "Request timed out. The worker is still starting up; see its log for details."}
 	}
 }
 

@@ -15,7 +15,9 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
@@ -225,7 +227,7 @@ func (c *conditional) Info(name string) (worker.Info, error) {
 func (c *conditional) Put(_ context.Context, name string, _ map[string]string, conditions ...worker.Condition) (worker.Info, bool, error) {
 	for _, holds := range conditions {
 		if !holds(7, name == "a") {
-			return worker.Info{}, false, &worker.Problem{Status: 412, Message: "changed"}
+			return worker.Info{}, false, &problem.Error{Status: 412, Message: "changed"}
 		}
 	}
 	return worker.Info{Name: name, Version: 8}, false, nil
@@ -324,7 +326,7 @@ func TestErrorResponses(t *testing.T) {
 		err    error
 		status int
 	}{
-		"a problem": {&worker.Problem{Status: 409, Message: "m"}, 409}, "a wrapped one": {fmt.Errorf("x: %w", &worker.Problem{Status: 404, Message: "m"}), 404},
+		"a problem": {&problem.Error{Status: 409, Message: "m"}, 409}, "a wrapped one": {fmt.Errorf("x: %w", &problem.Error{Status: 404, Message: "m"}), 404},
 		"anything": {errors.New("m"), 500}, "time": {fmt.Errorf("x: %w", context.DeadlineExceeded), 500},
 	}
 	for name, c := range cases {
@@ -369,7 +371,7 @@ func TestLargeRequests(t *testing.T) {
 // TestTooManySettings checks that oversized configurations are rejected before they are validated.
 func TestTooManySettings(t *testing.T) {
 	var config strings.Builder
-	for i := range 2 * worker.MostKeys {
+	for i := range 2 * validate.MostKeys {
 		fmt.Fprintf(&config, `%q:"x",`, "k"+strconv.Itoa(i))
 	}
 	text := "{" + config.String() + `"connector.class":"x"}`

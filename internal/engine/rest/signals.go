@@ -15,6 +15,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -29,7 +30,7 @@ type signalRequest struct {
 func (s *Server) postSignal(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	q, err := decodeSignal(r)
 	if err != nil {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: err.Error()}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: err.Error()}
 	}
 	if hasFilter(dataText(q.Data)) {
 		c := callerOf(ctx)
@@ -62,7 +63,7 @@ func (s *Server) signal(ctx context.Context, h Herder, name string, signal conne
 			return err
 		}
 		if !backoff.Wait(waiting, retries.Next()) {
-			return &worker.Problem{Status: http.StatusConflict, Message: fmt.Sprintf("Connector %s cannot receive signals at the moment: %v", name, err)}
+			return &problem.Error{Status: http.StatusConflict, Message: fmt.Sprintf("Connector %s cannot receive signals at the moment: %v", name, err)}
 		}
 	}
 }
@@ -79,7 +80,7 @@ func (s *Server) signalAll(ctx context.Context, h Herder, name string, signal co
 	}
 	for _, peer := range peers {
 		body, err := s.call(ctx, h, peer, http.MethodPost, "connectors/"+url.PathEscape(name)+"/signals", text, requestTimeout)
-		var p *worker.Problem
+		var p *problem.Error
 		if err != nil && !errors.As(err, &p) {
 			err = fmt.Errorf("connector %s may or may not have received the signal: %w", name, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/problem"
 )
 
 func TestSignals(t *testing.T) {
@@ -36,7 +36,7 @@ func TestInvalidSignals(t *testing.T) {
 			t.Errorf("%s returned %d %s, want 400 and %s", body, w.Code, w.Body, says)
 		}
 	}
-	h := &herder{err: &worker.Problem{Status: 409, Message: "not now"}}
+	h := &herder{err: &problem.Error{Status: 409, Message: "not now"}}
 	if w := ask(server(h), "POST", "/connectors/a/signals", `{"type":"log"}`); w.Code != 409 || !strings.Contains(w.Body.String(), "not now") {
 		t.Errorf("it returned %d %s", w.Code, w.Body)
 	}

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // Headers of signed requests. Kafka Connect has the first two.
@@ -79,7 +79,7 @@ func (s *signatures) sign(h Herder, r *http.Request, target string, body []byte)
 }
 
 func noSessionKey() error {
-	return &worker.Problem{Status: http.StatusServiceUnavailable, Message: "This worker is still starting up and has not been able to read a session key from the config topic yet"}
+	return &problem.Error{Status: http.StatusServiceUnavailable, Message: "This worker is still starting up and has not been able to read a session key from the config topic yet"}
 }
 
 // verify returns an error unless another worker of the group has signed the request. Statuses and messages are those of
@@ -87,10 +87,10 @@ func noSessionKey() error {
 func (s *signatures) verify(h Herder, r *http.Request) error {
 	signature, algorithm := r.Header.Get(signatureHeader), r.Header.Get(algorithmHeader)
 	if signature == "" || algorithm == "" {
-		return &worker.Problem{Status: http.StatusBadRequest, Message: "Internal request missing required signature"}
+		return &problem.Error{Status: http.StatusBadRequest, Message: "Internal request missing required signature"}
 	}
 	if !slices.ContainsFunc(s.accepted, func(a string) bool { return strings.EqualFold(a, algorithm) }) {
-		return &worker.Problem{Status: http.StatusBadRequest, Message: fmt.Sprintf("This worker does not support the '%s' key signing algorithm used by other workers. "+
+		return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("This worker does not support the '%s' key signing algorithm used by other workers. "+
 			"This worker is currently configured to use: %v. Check that all workers' configuration files permit the same set of signature algorithms, "+
 			"and correct any misconfigured worker and restart it.", algorithm, s.accepted)}
 	}
@@ -116,7 +116,7 @@ func (s *signatures) verify(h Herder, r *http.Request) error {
 }
 
 func forbidden(message string) error {
-	return &worker.Problem{Status: http.StatusForbidden, Message: message}
+	return &problem.Error{Status: http.StatusForbidden, Message: message}
 }
 
 // fresh returns an error if a request with a valid signature is too old, or has been received before.

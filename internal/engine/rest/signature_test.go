@@ -61,14 +61,14 @@ func TestSignatures(t *testing.T) {
 			}
 			continue
 		}
-		if p := problem(err); p.Status != c.status || !strings.Contains(p.Message, c.text) {
+		if p := problemOf(err); p.Status != c.status || !strings.Contains(p.Message, c.text) {
 			t.Errorf("with another %s, the result is %v", name, err)
 		}
 	}
-	if err := s.verify(h, signedRequest(t, s, "other", "")); problem(err).Status != 403 {
+	if err := s.verify(h, signedRequest(t, s, "other", "")); problemOf(err).Status != 403 {
 		t.Errorf("with another key, the result is %v", err)
 	}
-	if err := s.verify(&herder{}, signedRequest(t, s, "new", "")); problem(err).Status != 503 {
+	if err := s.verify(&herder{}, signedRequest(t, s, "new", "")); problemOf(err).Status != 503 {
 		t.Errorf("without a key, the result is %v", err)
 	}
 }

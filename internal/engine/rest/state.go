@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -99,7 +100,7 @@ func (q *stateQuery) run(ctx context.Context, s *Server, h Herder, most int, fn 
 		err = s.readState(ctx, h, q, most, notice)
 	}
 	if err == nil && !found && q.Key != nil && q.After == nil && q.From == nil && q.To == nil {
-		return &worker.Problem{Status: http.StatusNotFound, Message: fmt.Sprintf("Transform %s of connector %s has no state for key %s", q.Step, q.name, *q.Key)}
+		return &problem.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("Transform %s of connector %s has no state for key %s", q.Step, q.name, *q.Key)}
 	}
 	return err
 }
@@ -141,10 +142,10 @@ func parseParameters(values url.Values, parse map[string]func(string) error) err
 			} else {
 				text += ": there are " + strings.Join(known, ", ")
 			}
-			return &worker.Problem{Status: http.StatusBadRequest, Message: text}
+			return &problem.Error{Status: http.StatusBadRequest, Message: text}
 		}
 		if err := parse[name](value); err != nil {
-			return &worker.Problem{Status: http.StatusBadRequest, Message: fmt.Sprintf("Invalid value %s for query parameter %s: %v", value, name, err)}
+			return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Invalid value %s for query parameter %s: %v", value, name, err)}
 		}
 	}
 	return nil

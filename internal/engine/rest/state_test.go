@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -70,7 +71,7 @@ func TestGetState(t *testing.T) {
 			t.Errorf("%s returned\n%s, want\n%s", path, got, want)
 		}
 	}
-	h := &herder{err: &worker.Problem{Status: 404, Message: "no step"}}
+	h := &herder{err: &problem.Error{Status: 404, Message: "no step"}}
 	for _, query := range []string{"", "?format=ndjson"} {
 		if w := ask(server(h), "GET", "/connectors/a/state/sum"+query, ""); w.Code != 404 || !strings.Contains(w.Body.String(), "no step") {
 			t.Errorf("an unknown step returned %d %s", w.Code, w.Body)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
@@ -40,7 +41,7 @@ func TestTap(t *testing.T) {
 			t.Errorf("%s returns %d %s, asked %q", query, w.Code, w.Body, h.asked)
 		}
 	}
-	h := &herder{err: &worker.Problem{Status: 404, Message: "no step"}}
+	h := &herder{err: &problem.Error{Status: 404, Message: "no step"}}
 	if w := ask(server(h), "GET", "/connectd/v1/connectors/a/tap", ""); w.Code != 404 {
 		t.Errorf("an unknown step returns %d %s", w.Code, w.Body)
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/worker"
 )
 
@@ -43,7 +44,7 @@ func number(r *http.Request, name string, otherwise int64) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return 0, &worker.Problem{Status: http.StatusBadRequest, Message: "Query parameter " + name + " must be an integer, not " + strconv.Quote(text)}
+		return 0, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter " + name + " must be an integer, not " + strconv.Quote(text)}
 	}
 	return n, nil
 }
@@ -63,19 +64,19 @@ func getRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if limit < 1 || limit > browse.MaxRecords {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter limit must be between 1 and %d, not %d", browse.MaxRecords, limit)}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter limit must be between 1 and %d, not %d", browse.MaxRecords, limit)}
 	}
 	q.Limit = int(limit)
 	if from := params.Get("from"); from != "" {
 		if q.From, err = browse.ParsePositions(from); err != nil {
-			return nil, &worker.Problem{Status: http.StatusBadRequest, Message: err.Error()}
+			return nil, &problem.Error{Status: http.StatusBadRequest, Message: err.Error()}
 		}
 	}
 	if q.Time, err = number(r, "time", 0); err != nil {
 		return nil, err
 	}
 	if q.Time < 0 || q.Time != 0 && q.From != nil {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "Query parameter time must be milliseconds since the epoch, and cannot be combined with from"}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter time must be milliseconds since the epoch, and cannot be combined with from"}
 	}
 	if q.DeadLettersOf, err = callerOf(ctx).checkRecords(h, r.PathValue("topic")); err != nil {
 		return nil, err
@@ -87,7 +88,7 @@ func getRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 func postRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	var body browse.NewRecords
 	if err := decodeObject(r.Body, &body); err != nil {
-		return nil, &worker.Problem{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + " (the form is {\"records\": [{\"key\": …, \"value\": …}]})"}
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + " (the form is {\"records\": [{\"key\": …, \"value\": …}]})"}
 	}
 	if err := callerOf(ctx).checkTopic(h, change, r.PathValue("topic")); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/kafka"
 )
@@ -24,11 +25,11 @@ type TopicInfo struct {
 func (w *Worker) AllTopics(ctx context.Context) ([]TopicInfo, error) {
 	names, err := w.o.Cluster.Topics(ctx)
 	if err != nil {
-		return nil, internal("Cannot list the topics: %v", err)
+		return nil, problem.Internal("Cannot list the topics: %v", err)
 	}
 	found, err := w.o.Cluster.Find(ctx, names)
 	if err != nil {
-		return nil, internal("Cannot list the topics: %v", err)
+		return nil, problem.Internal("Cannot list the topics: %v", err)
 	}
 	out := []TopicInfo{}
 	for _, name := range names {
@@ -43,7 +44,7 @@ func (w *Worker) AllTopics(ctx context.Context) ([]TopicInfo, error) {
 // that all other responses mask.
 func (w *Worker) readable(topic string) error {
 	if topic == w.o.Config.Topic {
-		return &Problem{403, "Topic " + topic + " has the configurations of connectors with their secrets. GET /connectors/{name}/config returns them without."}
+		return &problem.Error{Status: 403, Message: "Topic " + topic + " has the configurations of connectors with their secrets. GET /connectors/{name}/config returns them without."}
 	}
 	return nil
 }
@@ -60,11 +61,11 @@ func (w *Worker) Records(ctx context.Context, topic string, q browse.Query) (bro
 // writable decides whether people may write records to a topic. The worker's own topics are refused.
 func (w *Worker) writable(topic string) error {
 	if slices.Contains([]string{w.o.Config.Topic, w.o.Offsets.Topic, w.o.Status.Topic}, topic) {
-		return &Problem{403, "Topic " + topic + " belongs to the worker, which writes it itself."}
+		return &problem.Error{Status: 403, Message: "Topic " + topic + " belongs to the worker, which writes it itself."}
 	}
 	for _, name := range w.config.Names() {
 		if state.MayBeChangelog(w.o.Group, name, topic) { // the connector could not restore its state
-			return &Problem{403, "Topic " + topic + " has the state of connector " + name + ", which writes it itself."}
+			return &problem.Error{Status: 403, Message: "Topic " + topic + " has the state of connector " + name + ", which writes it itself."}
 		}
 	}
 	return nil
@@ -84,13 +85,13 @@ func (w *Worker) DeleteTopic(ctx context.Context, topic string) error {
 		return err
 	}
 	if strings.HasPrefix(topic, "_") || slices.Contains(w.o.ServiceTopics, topic) {
-		return &Problem{403, "Topic " + topic + " is an internal topic of the brokers or of a service such as the schema registry."}
+		return &problem.Error{Status: 403, Message: "Topic " + topic + " is an internal topic of the brokers or of a service such as the schema registry."}
 	}
 	for _, name := range w.config.Names() {
 		s, _ := w.config.Connector(name)
-		named := slices.Concat(aliases(s.Config["topics"]), []string{s.Config["topic"], s.Config["errors.deadletterqueue.topic.name"]})
+		named := slices.Concat(list(s.Config["topics"]), []string{s.Config["topic"], s.Config["errors.deadletterqueue.topic.name"]})
 		if slices.Contains(slices.Concat(named, w.status.Topics(name), w.internalTopics(name, s)), topic) {
-			return conflict("Connector %s uses topic %s: delete the connector first", name, topic)
+			return problem.Conflict("Connector %s uses topic %s: delete the connector first", name, topic)
 		}
 	}
 	if _, err := w.o.Cluster.Topic(ctx, topic); err != nil {
@@ -105,11 +106,11 @@ func (w *Worker) topicProblem(ctx context.Context, operation, topic string, err 
 	case err == nil:
 		return nil
 	case errors.Is(err, kafka.ErrUnknownTopic):
-		return notFound("Topic %s does not exist%s", topic, w.nearestTopic(ctx, topic))
+		return problem.NotFound("Topic %s does not exist%s", topic, w.nearestTopic(ctx, topic))
 	case errors.Is(err, browse.ErrQuery):
-		return badRequest("%v", err)
+		return problem.BadRequest("%v", err)
 	default:
-		return internal("Cannot %s topic %s: %v", operation, topic, err)
+		return problem.Internal("Cannot %s topic %s: %v", operation, topic, err)
 	}
 }
 

@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/trace"
 )
@@ -224,4 +226,13 @@ func (c *connector) report(err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
 		c.log.Info("the last status was not written", "error", err)
 	}
+}
+
+// hidden returns the secrets of the connector's current configuration, and of the one that its tasks have.
+func (c *connector) hidden() secrets.Redactor {
+	out := c.w.masker.Redactor(c.config, c.resolved)
+	if !maps.Equal(c.resolved, c.set.resolved) {
+		out = out.With(c.w.masker.Redactor(c.set.config, c.set.resolved))
+	}
+	return out
 }

@@ -11,8 +11,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // instance is the plugin's connect.Connector, which plans the tasks. Only the leader of the group has one.
@@ -81,8 +83,8 @@ func (c *connector) start(s topics.ConnectorState) error {
 	}
 	c.plugin = instance
 	return instance.Start(c.ctx, connect.ConnectorContext{
-		Name: c.name, Config: cfg, Log: connect.RedactingLogger(c.log, c.hidden().hide), Kafka: c.w.o.Settings.Common,
-		Warnings: c.warnings.forInstance(c.log, c.hidden().hide),
+		Name: c.name, Config: cfg, Log: connect.RedactingLogger(c.log, c.hidden().Hide), Kafka: c.w.o.Settings.Common,
+		Warnings: c.warnings.forInstance(c.log, c.hidden().Hide),
 		Reconfigure: func() {
 			select {
 			case c.replanned <- struct{}{}:
@@ -105,9 +107,9 @@ func (c *connector) checkSettings(config map[string]string) error {
 	if err != nil {
 		return nil //nolint:nilerr // creating the connector returns a more specific error
 	}
-	c.ignored = infos.ignored
-	missing, _ := c.w.o.Providers.unresolved(config)
-	return slices.DeleteFunc(missing, func(e connect.ConfigError) bool { return !infos.declares(e.Key) }).OrNil()
+	c.ignored = infos.Ignored
+	missing, _ := c.w.o.Providers.Unresolved(config)
+	return slices.DeleteFunc(missing, func(e connect.ConfigError) bool { return !infos.Declares(e.Key) }).OrNil()
 }
 
 // instantiate creates the connector and parses its settings.
@@ -121,7 +123,7 @@ func (w *Worker) instantiate(name string, props map[string]string) (connect.Conn
 		cfg, errs := p.Config.Parse(props)
 		return p.New(), cfg, errs.OrNil()
 	}
-	return nil, connect.Config{}, fmt.Errorf("connector %s: %w", name, w.unknownClass(class))
+	return nil, connect.Config{}, fmt.Errorf("connector %s: %w", name, problem.BadRequest("%s", validate.UnknownConnector(w.o.Plugins, class)))
 }
 
 // plan asks the instance for task configurations, commits them if they have changed, and fences the producers of the
@@ -232,7 +234,7 @@ func (c *connector) fail(err error) {
 	if c.ctx.Err() != nil || !c.w.leads() {
 		return
 	}
-	err = c.hidden().hideInError(err)
+	err = c.hidden().HideInError(err)
 	c.log.Error("connector failed", "error", err)
 	c.stopInstance()
 	c.failed = err
@@ -247,7 +249,7 @@ func (c *connector) stopInstance() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), c.w.o.GracefulStop)
 	defer cancel()
 	if err := connect.Guard(func() error { return c.plugin.Stop(ctx) }); err != nil {
-		c.log.Info("connector did not stop cleanly", "error", c.hidden().hideInError(err))
+		c.log.Info("connector did not stop cleanly", "error", c.hidden().HideInError(err))
 	}
 	c.plugin = nil
 	c.warnings.plugin.Store(nil)

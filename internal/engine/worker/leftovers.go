@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -57,7 +58,7 @@ func (w *Worker) leaving(name string, old, config map[string]string) (out []topi
 		if c.Cost == "" || slices.ContainsFunc(kept, func(k claim) bool { return k.digest() == c.digest() }) {
 			continue
 		}
-		hide := c.hidden.hide
+		hide := c.hidden.Hide
 		out = append(out, topics.Leftover{
 			Connector: name, Resource: c.digest(), Config: old, Offsets: config == nil && c.BacksOffsets, Since: w.o.Now().UnixMilli(), Order: i,
 			Description: topics.ResourceTexts{Kind: c.Kind, Name: hide(c.Name), System: hide(c.System), Cost: hide(c.Cost), Command: hide(c.Command)},
@@ -137,7 +138,7 @@ func (f *finding) describe() Leftover {
 	case f.state.Needed != "":
 		l.Obstacle, advice = f.state.Needed, "If it is not needed: "+l.Command
 	}
-	l.Obstacle = f.claim.hidden.hide(l.Obstacle)
+	l.Obstacle = f.claim.hidden.Hide(l.Obstacle)
 	l.Message = fmt.Sprintf("Connector %s has left the %s. %s", l.Connector, l.Title(), l.Cost)
 	if l.Size != "" {
 		l.Message += " (now " + l.Size + ")"
@@ -233,7 +234,7 @@ func (w *Worker) dropLeftover(ctx context.Context, l topics.Leftover, out *Dropp
 	}
 	if l.Offsets && !f.adopted {
 		if err := w.reset(ctx, topics.ConnectorState{Config: l.Config}); err != nil {
-			return internal("The %s is gone, but the offsets of %s could not be reset: %v. Repeat the request.", f.claim, l.Connector, err)
+			return problem.Internal("The %s is gone, but the offsets of %s could not be reset: %v. Repeat the request.", f.claim, l.Connector, err)
 		}
 		out.OffsetsReset = true
 	}
@@ -249,7 +250,7 @@ func (w *Worker) DismissLeftovers(ctx context.Context, name string) error {
 	defer w.warnLeftovers(time.Time{}, nil)
 	stored := w.storedLeftovers(name)
 	if len(stored) == 0 {
-		return notFound("Connector %s has left nothing that the worker remembers", name)
+		return problem.NotFound("Connector %s has left nothing that the worker remembers", name)
 	}
 	for _, l := range stored {
 		if err := w.config.ForgetLeftover(ctx, l); err != nil {

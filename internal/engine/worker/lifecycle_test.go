@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
@@ -271,7 +272,7 @@ func TestMaskedSecretsAreKeptByUpdates(t *testing.T) {
 
 func TestPlaceholdersAreNeverStored(t *testing.T) {
 	s := newSetting(t)
-	s.o.Providers = Providers{"p": func(_, key string) (string, bool, error) { return "value of " + key, key != "unknown", nil }}
+	s.o.Providers = secrets.Providers{"p": func(_, key string) (string, bool, error) { return "value of " + key, key != "unknown", nil }}
 	w := s.start(t)
 	create(t, w, "c", source("file", "${p:one}", "more", "${p:a:two} and ${p:unknown} and ${q:x}"))
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")

@@ -20,7 +20,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/format"
@@ -264,7 +266,7 @@ func newSetting(t *testing.T) *setting {
 	return &setting{cluster: c, world: w, o: Options{
 		Group: group, ID: "w:8083", Plugins: w.plugins(), Settings: runtime.WorkerSettings{Common: map[string]string{"bootstrap.servers": addr}, Converters: testConverters},
 		Cluster: c, Clusters: &kafka.Clusters{}, Config: topics.ConfigOptions{Options: topic("configs", 1), TransactionalID: "connect-cluster-" + group},
-		Offsets: topic("offsets", 5), Status: topic("status", 5), StateDir: t.TempDir(), Providers: Providers{}, Tracking: true, TrackingReset: true,
+		Offsets: topic("offsets", 5), Status: topic("status", 5), StateDir: t.TempDir(), Providers: secrets.Providers{}, Tracking: true, TrackingReset: true,
 		GracefulStop: 2 * time.Second, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), NewTask: w.newTask,
 	}}
 }
@@ -312,7 +314,7 @@ func eventuallyStates(t testing.TB, w *Worker, name, want string) {
 
 // status returns the HTTP status of an error; 0 for nil, -1 if it has none.
 func status(err error) int {
-	var p *Problem
+	var p *problem.Error
 	if errors.As(err, &p) {
 		return p.Status
 	}
@@ -321,3 +323,6 @@ func status(err error) int {
 	}
 	return 0
 }
+
+// testConverters are the worker's converter settings in tests.
+var testConverters = map[string]string{"key.converter": "StringConverter", "value.converter": "StringConverter"}

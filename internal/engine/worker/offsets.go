@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	connectjson "github.com/connectd/connectd/internal/format/json"
@@ -27,18 +28,18 @@ const (
 func (w *Worker) Positions(ctx context.Context, name string) ([]connect.Position, error) {
 	s, ok := w.config.Connector(name)
 	if !ok {
-		return nil, notFound("Connector %s not found", name)
+		return nil, problem.NotFound("Connector %s not found", name)
 	}
 	if w.typeOf(s.Config["connector.class"]) != typeSink {
 		ps, err := w.offsets.Load(ctx, name)
 		if err != nil {
-			return nil, internal("%v", err)
+			return nil, problem.Internal("%v", err)
 		}
 		return ps, nil
 	}
 	found, err := w.o.Cluster.GroupOffsets(ctx, groupOf(s), nil)
 	if err != nil {
-		return nil, internal("%v", err)
+		return nil, problem.Internal("%v", err)
 	}
 	out := make([]connect.Position, len(found))
 	for i, o := range found {
@@ -70,11 +71,11 @@ func groupOf(s topics.ConnectorState) string {
 func (w *Worker) stopped(name, what string) (topics.ConnectorState, error) {
 	s, ok := w.config.Connector(name)
 	if !ok {
-		return s, notFound("Connector %s not found", name)
+		return s, problem.NotFound("Connector %s not found", name)
 	}
 	st, _ := w.status.Connector(name)
 	if s.Target != topics.Stopped || len(s.Tasks) > 0 || st.State != topics.StateStopped {
-		return s, badRequest(mustBeStopped, what, name)
+		return s, problem.BadRequest(mustBeStopped, what, name)
 	}
 	return s, nil
 }
@@ -83,7 +84,7 @@ func (w *Worker) stopped(name, what string) (topics.ConnectorState, error) {
 // transforms, state must be StateKeep or StateReset; a reset is part of the same transaction.
 func (w *Worker) AlterPositions(ctx context.Context, name string, ps []connect.Position, state string) (string, error) {
 	if len(ps) == 0 {
-		return "", badRequest(offsetsNeeded)
+		return "", problem.BadRequest(offsetsNeeded)
 	}
 	defer w.changes.lock(name)()
 	s, err := w.stopped(name, "offsets")
@@ -117,11 +118,11 @@ func (w *Worker) checkPositions(s topics.ConnectorState, ps []connect.Position) 
 	check := w.o.Plugins.Source(s.Config["connector.class"]).CheckOffset
 	for _, p := range ps {
 		if p.Partition.IsNull() {
-			return internal("Partition objects cannot be null")
+			return problem.Internal("Partition objects cannot be null")
 		}
 		if runtime.IsTopicInput(p.Partition) {
 			if err := runtime.CheckTopicInputOffset(p); err != nil {
-				return badRequest("%v", err)
+				return problem.BadRequest("%v", err)
 			}
 			continue
 		}
@@ -129,7 +130,7 @@ func (w *Worker) checkPositions(s topics.ConnectorState, ps []connect.Position) 
 			continue
 		}
 		if err := check(p); err != nil {
-			return internal("%v", err)
+			return problem.Internal("%v", err)
 		}
 	}
 	return nil
@@ -142,11 +143,11 @@ func (w *Worker) write(ctx context.Context, s topics.ConnectorState, ps []connec
 	}
 	name := s.Config["name"]
 	if err := w.fenceTasks(ctx, name, s); err != nil {
-		return internal("%v", err)
+		return problem.Internal("%v", err)
 	}
 	also := func(ctx context.Context, p *kafka.Producer) error { return w.emptyLogs(ctx, p, logs) }
 	if err := w.offsets.Write(ctx, w.adminID(name), name, ps, also); err != nil {
-		return internal("%v", err)
+		return problem.Internal("%v", err)
 	}
 	w.crash(crashAfterReset)
 	return nil
@@ -172,7 +173,7 @@ func (w *Worker) reset(ctx context.Context, s topics.ConnectorState) error {
 	}
 	ps, err := w.offsets.Load(ctx, s.Config["name"])
 	if err != nil {
-		return internal("%v", err)
+		return problem.Internal("%v", err)
 	}
 	reset, err := w.resetTopicInputs(ctx, s, ps, true, "")
 	if err != nil {
@@ -222,21 +223,21 @@ func (w *Worker) fenceTasks(ctx context.Context, name string, s topics.Connector
 
 func sinkPartition(v connect.Value) (kafka.TopicPartition, error) {
 	if v.IsNull() {
-		return kafka.TopicPartition{}, badRequest("The partition for a sink connector offset cannot be null or missing")
+		return kafka.TopicPartition{}, problem.BadRequest("The partition for a sink connector offset cannot be null or missing")
 	}
 	topic, hasTopic := v.Get("kafka_topic")
 	number, hasNumber := v.Get("kafka_partition")
 	switch {
 	case !hasTopic || !hasNumber:
-		return kafka.TopicPartition{}, badRequest("The partition for a sink connector offset must contain the keys 'kafka_topic' and 'kafka_partition'")
+		return kafka.TopicPartition{}, problem.BadRequest("The partition for a sink connector offset must contain the keys 'kafka_topic' and 'kafka_partition'")
 	case topic.IsNull():
-		return kafka.TopicPartition{}, badRequest("Kafka topic names must be valid strings and may not be null")
+		return kafka.TopicPartition{}, problem.BadRequest("Kafka topic names must be valid strings and may not be null")
 	case number.IsNull():
-		return kafka.TopicPartition{}, badRequest("Kafka partitions must be valid numbers and may not be null")
+		return kafka.TopicPartition{}, problem.BadRequest("Kafka partitions must be valid numbers and may not be null")
 	}
 	p, ok := integer(number, 32)
 	if !ok {
-		return kafka.TopicPartition{}, badRequest("Failed to parse the following Kafka partition value in the provided offsets: '%s'. Partition values for sink connectors need to be integers.", shown(number))
+		return kafka.TopicPartition{}, problem.BadRequest("Failed to parse the following Kafka partition value in the provided offsets: '%s'. Partition values for sink connectors need to be integers.", shown(number))
 	}
 	return kafka.TopicPartition{Topic: topic.Str(), Partition: int32(p)}, nil
 }
@@ -244,11 +245,11 @@ func sinkPartition(v connect.Value) (kafka.TopicPartition, error) {
 func sinkOffset(v connect.Value) (int64, error) {
 	at, ok := v.Get("kafka_offset")
 	if !ok {
-		return 0, badRequest("The offset for a sink connector should either be null or contain the key 'kafka_offset'")
+		return 0, problem.BadRequest("The offset for a sink connector should either be null or contain the key 'kafka_offset'")
 	}
 	n, ok := integer(at, 64)
 	if !ok {
-		return 0, badRequest("Failed to parse the following Kafka offset value in the provided offsets: '%s'. Offset values for sink connectors need to be integers.", shown(at))
+		return 0, problem.BadRequest("Failed to parse the following Kafka offset value in the provided offsets: '%s'. Offset values for sink connectors need to be integers.", shown(at))
 	}
 	return n, nil
 }

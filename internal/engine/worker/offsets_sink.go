@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 )
@@ -52,15 +53,15 @@ func (w *Worker) alterGroup(ctx context.Context, s topics.ConnectorState, ps []c
 	case len(set) > 0:
 		err = w.o.Cluster.CommitOffsets(ctx, kafka.Memberless(group), set)
 	}
-	var problem *Problem
-	if errors.As(err, &problem) {
+	var refused *problem.Error
+	if errors.As(err, &refused) {
 		return err
 	}
 	if err == nil && len(reset) > 0 {
 		err = w.o.Cluster.DeleteGroupOffsets(ctx, group, reset)
 	}
 	if err != nil {
-		return internal(zombieSinks, "alter", s.Config["name"], err)
+		return problem.Internal(zombieSinks, "alter", s.Config["name"], err)
 	}
 	return nil
 }
@@ -74,12 +75,12 @@ func (w *Worker) checkPartitions(ctx context.Context, set []kafka.TopicOffset) e
 		if !known {
 			var err error
 			if n, err = w.o.Cluster.Refresh(ctx, o.Topic); err != nil && !errors.Is(err, kafka.ErrUnknownTopic) {
-				return internal("look up topic %s: %v", o.Topic, err)
+				return problem.Internal("look up topic %s: %v", o.Topic, err)
 			}
 			counts[o.Topic] = n
 		}
 		if o.Partition < 0 || o.Partition >= n {
-			return badRequest("Offsets can only be set for existing partitions: topic %s has %d partitions, but the request contains partition %d", o.Topic, n, o.Partition)
+			return problem.BadRequest("Offsets can only be set for existing partitions: topic %s has %d partitions, but the request contains partition %d", o.Topic, n, o.Partition)
 		}
 	}
 	return nil
@@ -139,7 +140,7 @@ func (w *Worker) resetGroup(ctx context.Context, s topics.ConnectorState, logs [
 		return w.o.Cluster.DeleteGroup(ctx, group)
 	}()
 	if err != nil {
-		return internal(zombieSinks, "reset", s.Config["name"], err)
+		return problem.Internal(zombieSinks, "reset", s.Config["name"], err)
 	}
 	return nil
 }

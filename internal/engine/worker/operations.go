@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // TaskID names a task.
@@ -35,7 +37,7 @@ func (w *Worker) Names() []string { return w.config.Names() }
 func (w *Worker) Info(name string) (Info, error) {
 	s, ok := w.config.Connector(name)
 	if !ok {
-		return Info{}, notFound("Connector %s not found", name)
+		return Info{}, problem.NotFound("Connector %s not found", name)
 	}
 	return w.info(name, s), nil
 }
@@ -65,7 +67,7 @@ func (w *Worker) Create(ctx context.Context, name string, config map[string]stri
 		return Info{}, err
 	}
 	if _, exists := w.config.Connector(name); exists {
-		return Info{}, conflict("Connector %s already exists", name)
+		return Info{}, problem.Conflict("Connector %s already exists", name)
 	}
 	release, err := w.reserve(ctx, config)
 	if err != nil {
@@ -100,7 +102,7 @@ type Condition func(version int64, exists bool) bool
 func permit(name string, s topics.ConnectorState, exists bool, conditions []Condition) error {
 	for _, holds := range conditions {
 		if !holds(s.Version, exists) {
-			return &Problem{412, "Connector " + name + " has been created, changed or deleted since its configuration was read. Nothing was changed: read it again."}
+			return &problem.Error{Status: 412, Message: "Connector " + name + " has been created, changed or deleted since its configuration was read. Nothing was changed: read it again."}
 		}
 	}
 	return nil
@@ -109,7 +111,7 @@ func permit(name string, s topics.ConnectorState, exists bool, conditions []Cond
 // nameFits sets the name in the configuration, or returns an error if it has a different one.
 func nameFits(name string, config map[string]string) error {
 	if other, ok := config["name"]; ok && other != name {
-		return badRequest("Connector name configuration (%s) doesn't match connector name in the URL (%s)", other, name)
+		return problem.BadRequest("Connector name configuration (%s) doesn't match connector name in the URL (%s)", other, name)
 	}
 	config["name"] = name
 	return nil
@@ -121,16 +123,7 @@ func (w *Worker) check(config map[string]string) error {
 	if err != nil {
 		return err
 	}
-	return refusal(infos)
-}
-
-// refusal combines the errors of a validation result into one; nil if there are none.
-func refusal(infos *ConfigInfos) error {
-	if errs := infos.Errors(); len(errs) > 0 {
-		return badRequest("Connector configuration is invalid and contains the following %d error(s):\n%s\nYou can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
-			len(errs), strings.Join(errs, "\n"))
-	}
-	return nil
+	return infos.Refusal()
 }
 
 // Put creates a connector or replaces its configuration.
@@ -147,7 +140,7 @@ func (w *Worker) Put(ctx context.Context, name string, config map[string]string,
 	if err := permit(name, old, exists, conditions); err != nil {
 		return Info{}, false, err
 	}
-	unmask(w.o.Plugins, config, old.Config)
+	w.masker.Unmask(config, old.Config)
 	info, err = w.put(ctx, name, config, old, exists)
 	return info, !exists, err
 }
@@ -178,13 +171,13 @@ func (w *Worker) Patch(ctx context.Context, name string, patch map[string]*strin
 	defer w.changes.lock(name)()
 	old, exists := w.config.Connector(name)
 	if !exists {
-		return Info{}, notFound("Connector %s not found", name)
+		return Info{}, problem.NotFound("Connector %s not found", name)
 	}
 	if err := permit(name, old, exists, conditions); err != nil {
 		return Info{}, err
 	}
 	config := w.patched(name, patch)
-	unmask(w.o.Plugins, config, old.Config)
+	w.masker.Unmask(config, old.Config)
 	if err := nameFits(name, config); err != nil {
 		return Info{}, err
 	}
@@ -201,7 +194,7 @@ func (w *Worker) shown(config map[string]string) map[string]string {
 
 // mask masks the secrets of a configuration.
 func (w *Worker) mask(config map[string]string) map[string]string {
-	return masksOf(w.o.Plugins, config).config(config)
+	return w.masker.For(config).Config(config)
 }
 
 // Delete deletes a connector and waits for its tasks to stop. Its offsets and resources are kept. Requests for
@@ -219,7 +212,7 @@ func (w *Worker) forget(ctx context.Context, name string, conditions []Condition
 	defer w.changes.lock(name)()
 	s, exists := w.config.Connector(name)
 	if !exists {
-		return nil, notFound("Connector %s not found", name)
+		return nil, problem.NotFound("Connector %s not found", name)
 	}
 	if err := permit(name, s, exists, conditions); err != nil {
 		return nil, err
@@ -236,7 +229,7 @@ func (w *Worker) SetTarget(ctx context.Context, name string, target topics.Targe
 	defer w.changes.lock(name)()
 	s, exists := w.config.Connector(name)
 	if !exists {
-		return notFound("Unknown connector %s", name)
+		return problem.NotFound("Unknown connector %s", name)
 	}
 	if s.Target == target {
 		return nil
@@ -251,11 +244,11 @@ func (w *Worker) SetTarget(ctx context.Context, name string, target topics.Targe
 // RESTARTING for those affected.
 func (w *Worker) Restart(ctx context.Context, r topics.Restart) (Status, error) {
 	if _, exists := w.config.Connector(r.Connector); !exists {
-		return Status{}, notFound("Unknown connector: %s", r.Connector)
+		return Status{}, problem.NotFound("Unknown connector: %s", r.Connector)
 	}
 	status, err := w.Status(r.Connector)
 	if err != nil {
-		return Status{}, notFound("Status for connector %s not found", r.Connector)
+		return Status{}, problem.NotFound("Status for connector %s not found", r.Connector)
 	}
 	status.markRestarting(r)
 	if err := w.config.PutRestart(ctx, r); err != nil {
@@ -268,10 +261,10 @@ func (w *Worker) Restart(ctx context.Context, r topics.Restart) (Status, error) 
 func (w *Worker) RestartTask(_ context.Context, name string, task int) error {
 	s, exists := w.config.Connector(name)
 	if !exists {
-		return notFound("Unknown connector: %s", name)
+		return problem.NotFound("Unknown connector: %s", name)
 	}
 	if task < 0 || task >= len(s.Tasks) {
-		return notFound("Unknown task: %s-%d", name, task)
+		return problem.NotFound("Unknown task: %s-%d", name, task)
 	}
 	w.wakeTask(name, task)
 	return nil
@@ -280,7 +273,7 @@ func (w *Worker) RestartTask(_ context.Context, name string, task int) error {
 // Topics returns the topics that a connector uses.
 func (w *Worker) Topics(name string) ([]string, error) {
 	if !w.o.Tracking {
-		return nil, &Problem{403, "Topic tracking is disabled."}
+		return nil, &problem.Error{Status: 403, Message: "Topic tracking is disabled."}
 	}
 	return w.activeTopics(name), nil
 }
@@ -289,33 +282,33 @@ func (w *Worker) Topics(name string) ([]string, error) {
 func (w *Worker) ResetTopics(ctx context.Context, name string) error {
 	switch {
 	case !w.o.Tracking:
-		return &Problem{403, "Topic tracking is disabled."}
+		return &problem.Error{Status: 403, Message: "Topic tracking is disabled."}
 	case !w.o.TrackingReset:
-		return &Problem{403, "Topic tracking reset is disabled."}
+		return &problem.Error{Status: 403, Message: "Topic tracking reset is disabled."}
 	}
 	if err := w.status.DeleteTopics(ctx, name); err != nil {
-		return internal("%v", err)
+		return problem.Internal("%v", err)
 	}
 	return nil
 }
 
 // Validate handles PUT /connector-plugins/{plugin}/config/validate.
-func (w *Worker) Validate(ctx context.Context, plugin string, config map[string]string) (*ConfigInfos, error) {
+func (w *Worker) Validate(ctx context.Context, plugin string, config map[string]string) (*validate.ConfigInfos, error) {
 	class, ok := config["connector.class"]
-	if ok && !sameConnector(w.o.Plugins, class, plugin) {
-		return nil, badRequest("Included connector type %s does not match request type %s", class, plugin)
+	if ok && !validate.SameConnector(w.o.Plugins, class, plugin) {
+		return nil, problem.BadRequest("Included connector type %s does not match request type %s", class, plugin)
 	}
-	if len(config) > MostKeys {
-		return nil, TooManyKeys()
+	if len(config) > validate.MostKeys {
+		return nil, validate.TooManyKeys()
 	}
 	if old, exists := w.config.Connector(config["name"]); exists {
 		config = maps.Clone(config)
-		unmask(w.o.Plugins, config, old.Config)
+		w.masker.Unmask(config, old.Config)
 	}
 	infos, err := w.validated(config)
-	var p *Problem
+	var p *problem.Error
 	if errors.As(err, &p) {
-		return nil, internal("org.apache.kafka.connect.runtime.rest.errors.BadRequestException: %s", p.Message)
+		return nil, problem.Internal("org.apache.kafka.connect.runtime.rest.errors.BadRequestException: %s", p.Message)
 	}
 	if err != nil {
 		return nil, err
@@ -327,12 +320,21 @@ func (w *Worker) Validate(ctx context.Context, plugin string, config map[string]
 	return infos, nil
 }
 
-// sameConnector reports whether the plugin in the request path is the class of the configuration.
-func sameConnector(plugins *connect.Plugins, class, plugin string) bool {
-	_, a := findConnector(plugins, class)
-	_, b := findConnector(plugins, plugin)
-	if a == nil || b == nil {
-		return a == b && strings.HasSuffix(class, plugin)
+// ErrNotLeader is returned for a change that this worker could not write, since another one has become the leader of the
+// group. It can be repeated there.
+var ErrNotLeader error = &problem.Error{Status: 409, Message: "Cannot complete request because of a conflicting operation (e.g. worker rebalance)"}
+
+// notWritten converts an error of a write to the config topic.
+func notWritten(err error) error {
+	if errors.Is(err, topics.ErrNotLeader) {
+		return ErrNotLeader
 	}
-	return a == b
+	return problem.Internal("%v", err)
+}
+
+// validated validates a configuration with the settings of this worker.
+func (w *Worker) validated(config map[string]string) (*validate.ConfigInfos, error) {
+	o := validate.Validator{Plugins: w.o.Plugins, Override: w.o.Override, Providers: w.o.Providers, Settings: w.o.Settings, Group: w.o.Group}
+	old, _ := w.config.Connector(config["name"])
+	return o.ValidateChange(config, old.Config)
 }

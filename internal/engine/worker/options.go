@@ -10,7 +10,9 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -76,14 +78,14 @@ type Options struct {
 	// OffsetsFile is the file with the offsets of a standalone worker; "" for none.
 	OffsetsFile string
 	// Providers resolve ${provider:…} in configurations.
-	Providers Providers
+	Providers secrets.Providers
 	// Tracking is topic.tracking.enable, TrackingReset topic.tracking.allow.reset.
 	Tracking, TrackingReset bool
 	// ShowSecrets says that responses contain configurations as they were written.
 	ShowSecrets bool
 	// GracefulStop is task.shutdown.graceful.timeout.ms.
 	GracefulStop time.Duration
-	Override     OverridePolicy
+	Override     validate.OverridePolicy
 	Metrics      Metrics
 	// History is the recent activity for GET /connectd/v1/connectors; nil for none.
 	History    History

@@ -9,6 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/transforms"
 )
@@ -49,7 +50,7 @@ func TestPipeline(t *testing.T) {
 	s := newSetting(t)
 	s.o.Plugins.Transforms = transforms.Plugins()
 	s.o.Metrics = metrics.NewRegistry(nil)
-	s.o.Providers = Providers{"env": func(string, string) (string, bool, error) { return "verysecret", true, nil }}
+	s.o.Providers = secrets.Providers{"env": func(string, string) (string, bool, error) { return "verysecret", true, nil }}
 	w := s.start(t)
 	create(t, w, "c", source("topic", "out", "errors.deadletterqueue.topic.name", "dead", "transforms", "f",
 		"transforms.f.type", "Filter", "transforms.f.condition", "value.x != '${env:X}'"))

@@ -63,7 +63,7 @@ func (w *Worker) OwnTopics(mine func(connector string) bool) OwnTopics {
 
 // queueOf returns the dead letter queue of a connector; "" for none.
 func (w *Worker) queueOf(s topics.ConnectorState) string {
-	queue, _ := w.o.Providers.resolve(s.Config["errors.deadletterqueue.topic.name"]) // tasks report the error
+	queue, _ := w.o.Providers.ResolveValue(s.Config["errors.deadletterqueue.topic.name"]) // tasks report the error
 	return strings.TrimSpace(queue)
 }
 

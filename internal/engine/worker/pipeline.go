@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 )
 
@@ -109,16 +110,16 @@ type Step struct {
 func (w *Worker) Pipeline(name string) (Pipeline, error) {
 	s, ok := w.config.Connector(name)
 	if !ok {
-		return Pipeline{}, notFound("Connector %s not found", name)
+		return Pipeline{}, problem.NotFound("Connector %s not found", name)
 	}
 	resolved, err := w.o.Providers.Resolve(s.Config)
 	if err != nil {
-		return Pipeline{}, internal("%v", err)
+		return Pipeline{}, problem.Internal("%v", err)
 	}
-	hidden := w.secretsOf(s.Config, resolved)
+	hidden := w.masker.Redactor(s.Config, resolved)
 	plans, err := runtime.Explain(runtime.TaskOptions{Connector: name, Group: w.o.Group, Config: resolved, Plugins: w.o.Plugins, Offline: true})
 	if err != nil {
-		return Pipeline{}, internal("Cannot describe connector %s: %v", name, hidden.hideInError(err))
+		return Pipeline{}, problem.Internal("Cannot describe connector %s: %v", name, hidden.HideInError(err))
 	}
 	out := Pipeline{
 		Topics: w.activeTopics(name), Steps: []Step{}, DeadLetterQueue: s.Config["errors.deadletterqueue.topic.name"],
@@ -127,7 +128,7 @@ func (w *Worker) Pipeline(name string) (Pipeline, error) {
 	out.From, out.To = runtime.Endpoints(w.o.Plugins, w.mask(s.Config))
 	for _, p := range plans {
 		out.Steps = append(out.Steps, Step{
-			Name: p.Alias, Type: connect.SimpleName(p.Type), Text: hidden.hide(p.Text), Changelog: p.Changelog,
+			Name: p.Alias, Type: connect.SimpleName(p.Type), Text: hidden.Hide(p.Text), Changelog: p.Changelog,
 			Reads: slices.Clone(p.Reads), Tables: slices.Clone(p.Tables), Repartition: p.Repartition, Partitions: p.Partitions,
 		})
 	}

@@ -7,7 +7,8 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // probed rejects a new configuration with which the connector would fail to start, according to the
@@ -17,7 +18,7 @@ func (w *Worker) probed(ctx context.Context, name string, config map[string]stri
 	old, exists := w.config.Connector(strings.TrimSpace(name))
 	config = maps.Clone(config)
 	config["name"] = strings.TrimSpace(name)
-	unmask(w.o.Plugins, config, old.Config)
+	w.masker.Unmask(config, old.Config)
 	if exists && maps.Equal(old.Config, config) {
 		return nil
 	}
@@ -26,7 +27,7 @@ func (w *Worker) probed(ctx context.Context, name string, config map[string]stri
 		return nil
 	}
 	w.probe(ctx, infos, config, strangers)
-	return refusal(infos)
+	return infos.Refusal()
 }
 
 // patched applies a patch to the configuration of an existing connector. The secrets that it does not set are masked, so that
@@ -36,10 +37,10 @@ func (w *Worker) patched(name string, patch map[string]*string) map[string]strin
 	config := map[string]string{}
 	maps.Copy(config, old.Config)
 	if !w.o.ShowSecrets {
-		config = masksOf(w.o.Plugins, config).values(config)
+		config = w.masker.For(config).Values(config)
 	}
 	patch = maps.Clone(patch)
-	for key, shown := range maskedKeys(old.Config) {
+	for key, shown := range secrets.MaskedKeys(old.Config) {
 		if v, ok := patch[shown]; ok {
 			patch[key] = v
 			delete(patch, shown)
@@ -62,8 +63,8 @@ func (w *Worker) patched(name string, patch map[string]*string) map[string]strin
 }
 
 // probe adds conflicts over resources and the errors found by the plugin's Probe to a validation result without errors.
-func (w *Worker) probe(ctx context.Context, infos *ConfigInfos, config map[string]string, strangers bool) {
-	if infos.addConflicts(w.conflicts(ctx, config, strangers)); infos.ErrorCount > 0 {
+func (w *Worker) probe(ctx context.Context, infos *validate.ConfigInfos, config map[string]string, strangers bool) {
+	if infos.AddConflicts(w.conflicts(ctx, config, strangers)); infos.ErrorCount > 0 {
 		return
 	}
 	resolved, err := w.o.Providers.Resolve(config)
@@ -71,46 +72,13 @@ func (w *Worker) probe(ctx context.Context, infos *ConfigInfos, config map[strin
 		return
 	}
 	w.checkInputs(ctx, infos, config, resolved)
-	hidden := secretsOf(w.o.Plugins, config, resolved)
-	errs, _ := Probe(ctx, w.o.Plugins, resolved)
+	hidden := w.masker.Redactor(config, resolved)
+	errs, _ := validate.Probe(ctx, w.o.Plugins, resolved)
 	for _, e := range errs {
 		if e.Warning {
-			infos.Warnings = append(infos.Warnings, hidden.hide(e.Error()))
+			infos.Warnings = append(infos.Warnings, hidden.Hide(e.Error()))
 		} else {
-			infos.Add(e.Key, hidden.hide(e.Error()))
+			infos.Add(e.Key, hidden.Hide(e.Error()))
 		}
 	}
-}
-
-// Probe calls the plugin's Probe with a configuration whose placeholders are resolved. It may
-// connect to other systems. ok is false if the plugin has no Probe.
-func Probe(ctx context.Context, plugins *connect.Plugins, config map[string]string) (errs connect.ConfigErrors, ok bool) {
-	var look func(context.Context, connect.Config) connect.ConfigErrors
-	var keys *connect.ConfigDef
-	class := config["connector.class"]
-	if p := plugins.Source(class); p != nil {
-		look, keys = p.Probe, p.Config
-	} else if p := plugins.Sink(class); p != nil {
-		look, keys = p.Probe, p.Config
-	}
-	if look == nil {
-		return nil, false
-	}
-	parsed, errs := keys.Parse(config)
-	if len(errs) > 0 {
-		return errs, true
-	}
-	return look(ctx, parsed), true
-}
-
-// Add adds an error to a setting.
-func (i *ConfigInfos) Add(key, text string) {
-	i.ErrorCount++
-	for n := range i.Configs {
-		if v := &i.Configs[n].Value; v.Name == key {
-			v.Errors = append(v.Errors, text)
-			return
-		}
-	}
-	i.Configs = append(i.Configs, ConfigInfo{Value: ConfigValue{Name: key, Recommended: []string{}, Errors: []string{text}, Visible: true}})
 }

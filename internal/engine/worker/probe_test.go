@@ -58,3 +58,34 @@ func TestKeysWithADeclaredPrefixAreKnown(t *testing.T) {
 		t.Errorf("warnings %q", infos.Warnings)
 	}
 }
+
+func TestGroupsOfSinks(t *testing.T) {
+	s := newSetting(t)
+	name := s.o.Group
+	s.o.Group = "connect-" + name
+	w := s.start(t)
+	for key, config := range map[string]map[string]string{
+		"name":                       source("connector.class", "FakeSink", "topics", "t", "name", name),
+		"consumer.override.group.id": source("connector.class", "FakeSink", "topics", "t", "name", "n", "consumer.override.group.id", s.o.Group),
+	} {
+		_, err := w.Create(testkit.Deadline(t), config["name"], config, "")
+		if status(err) != 400 || !strings.Contains(err.Error(), "onnect worker group") {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
+// TestFirstTaskReportsIgnoredSettings checks that misspelt settings are visible in the status.
+func TestFirstTaskReportsIgnoredSettings(t *testing.T) {
+	s := newSetting(t)
+	w := s.start(t)
+	create(t, w, "c", source("tasks.max", "2", "task.max", "3"))
+	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING 1:RUNNING")
+	for name, want := range map[string]int{"c-0": 1, "c-1": 0} {
+		var got []connect.Warning
+		s.world.set(func() { got = s.world.runs[name][0].o.Warnings })
+		if len(got) != want || want > 0 && (got[0].Subject != "task.max" || !strings.Contains(got[0].Message, "did you mean tasks.max?")) {
+			t.Errorf("%s has warnings %+v", name, got)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	connectjson "github.com/connectd/connectd/internal/format/json"
@@ -85,7 +86,7 @@ func (w *Worker) Replay(ctx context.Context, name string, q ReplayRequest) (Repl
 	for _, f := range found {
 		if err := r.check(ctx, &f); err != nil {
 			if !q.All {
-				return Replay{}, badRequest("Record %s of %s cannot be replayed: %v", f.Record, r.queue, err)
+				return Replay{}, problem.BadRequest("Record %s of %s cannot be replayed: %v", f.Record, r.queue, err)
 			}
 			f.Reason = err.Error()
 		} else {
@@ -116,11 +117,11 @@ type replayer struct {
 func (w *Worker) newReplayer(ctx context.Context, name, to string) (*replayer, error) {
 	s, exists := w.config.Connector(name)
 	if !exists {
-		return nil, notFound("Connector %s not found", name)
+		return nil, problem.NotFound("Connector %s not found", name)
 	}
 	r := &replayer{w: w, name: name, queue: s.Config["errors.deadletterqueue.topic.name"], to: to, topics: map[string]kafka.Topic{}, foreign: s.Config["source.cluster.bootstrap.servers"] != ""}
 	if r.queue == "" {
-		return nil, badRequest("Connector %s has no dead letter queue: errors.deadletterqueue.topic.name is not set", name)
+		return nil, problem.BadRequest("Connector %s has no dead letter queue: errors.deadletterqueue.topic.name is not set", name)
 	}
 	t, err := w.o.Cluster.Topic(ctx, r.queue)
 	if err != nil {
@@ -129,7 +130,7 @@ func (w *Worker) newReplayer(ctx context.Context, name, to string) (*replayer, e
 	r.id, r.partitions = t.ID, t.Partitions
 	if to != "" {
 		if to == r.queue {
-			return nil, badRequest("Topic %s is the dead letter queue itself: name one that the connector reads", to)
+			return nil, problem.BadRequest("Topic %s is the dead letter queue itself: name one that the connector reads", to)
 		}
 		if err := w.writable(to); err != nil {
 			return nil, err
@@ -160,7 +161,7 @@ func (w *Worker) internalTopics(name string, s topics.ConnectorState) (out []str
 // find reads the records that a request selects. next is where a further request for all records continues.
 func (r *replayer) find(ctx context.Context, q ReplayRequest) (found []ReplayRecord, next string, err error) {
 	if q.All == (len(q.Records) > 0) {
-		return nil, "", badRequest("Either records, as a list of partition:offset, or all must be set")
+		return nil, "", problem.BadRequest("Either records, as a list of partition:offset, or all must be set")
 	}
 	if q.All {
 		return r.findAll(ctx, q.Next)
@@ -168,11 +169,11 @@ func (r *replayer) find(ctx context.Context, q ReplayRequest) (found []ReplayRec
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(q.Records))) {
 		at, err := browse.ParsePositions(text)
 		if err != nil || len(at) != 1 {
-			return nil, "", badRequest("Record %q must be of the form partition:offset", text)
+			return nil, "", problem.BadRequest("Record %q must be of the form partition:offset", text)
 		}
 		for p := range at {
 			if p >= r.partitions {
-				return nil, "", badRequest("Record %s: topic %s has no partition %d, only %d partitions", text, r.queue, p, r.partitions)
+				return nil, "", problem.BadRequest("Record %s: topic %s has no partition %d, only %d partitions", text, r.queue, p, r.partitions)
 			}
 		}
 		some, err := browse.Raw(ctx, r.w.o.Cluster, r.queue, at, 1)
@@ -180,7 +181,7 @@ func (r *replayer) find(ctx context.Context, q ReplayRequest) (found []ReplayRec
 			return nil, "", r.w.topicProblem(ctx, "read", r.queue, err)
 		}
 		if len(some) == 0 || position(some[0]) != text {
-			return nil, "", badRequest("Topic %s has no record %s", r.queue, text)
+			return nil, "", problem.BadRequest("Topic %s has no record %s", r.queue, text)
 		}
 		found = append(found, ReplayRecord{Record: text, from: some[0], since: some[0].Offset})
 	}
@@ -223,7 +224,7 @@ func (r *replayer) unread(ctx context.Context, next string) (map[int32]offsetRan
 	if next != "" {
 		out, err := parseRanges(next)
 		if err != nil || slices.Max(slices.Collect(maps.Keys(out))) >= r.partitions {
-			return nil, badRequest("next must be that of the previous response, not %q", next)
+			return nil, problem.BadRequest("next must be that of the previous response, not %q", next)
 		}
 		return out, nil
 	}
@@ -363,7 +364,7 @@ func (r *replayer) write(ctx context.Context, records []ReplayRecord) error {
 		return p.Flush(ctx)
 	})
 	if err != nil {
-		return internal("Cannot replay the records: %v", err)
+		return problem.Internal("Cannot replay the records: %v", err)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -119,7 +120,7 @@ func replayPartition(topic string, id kafka.TopicID, partition int32) connect.Va
 func (w *Worker) replayed(ctx context.Context, connector, topic string, id kafka.TopicID) (map[int32]OffsetSet, error) {
 	stored, err := w.offsets.Load(ctx, replayKey(connector))
 	if err != nil {
-		return nil, internal("Cannot read which records were replayed: %v", err)
+		return nil, problem.Internal("Cannot read which records were replayed: %v", err)
 	}
 	out := map[int32]OffsetSet{}
 	for _, p := range stored {
@@ -130,7 +131,7 @@ func (w *Worker) replayed(ctx context.Context, connector, topic string, id kafka
 		if partition.IsInt() && name.Kind() == connect.KindString && name.Str() == topic && of.Kind() == connect.KindString && of.Str() == id.String() && offsets.Kind() == connect.KindString {
 			var set OffsetSet
 			if err := set.UnmarshalText(offsets.Bytes()); err != nil {
-				return nil, internal("Cannot read which records were replayed: %v", err)
+				return nil, problem.Internal("Cannot read which records were replayed: %v", err)
 			}
 			out[int32(partition.Int())] = set
 		}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // askTimeout limits one question to the system of a resource.
@@ -24,7 +26,7 @@ type claim struct {
 	connector string
 	plugin    *connect.Resources
 	config    connect.Config
-	hidden    secrets
+	hidden    secrets.Redactor
 }
 
 // resourcesOf returns the declaration of a connector class; nil if it has none.
@@ -45,7 +47,7 @@ func HasResources(plugins *connect.Plugins, class string) bool {
 }
 
 // claimsOf returns the resources of a configuration as it is written.
-func claimsOf(plugins *connect.Plugins, providers Providers, name string, config map[string]string) (out []claim) {
+func claimsOf(plugins *connect.Plugins, providers secrets.Providers, name string, config map[string]string) (out []claim) {
 	plugin, keys := resourcesOf(plugins, config["connector.class"])
 	if plugin == nil {
 		return nil
@@ -55,7 +57,7 @@ func claimsOf(plugins *connect.Plugins, providers Providers, name string, config
 		resolved = config // a password that is missing does not release a resource
 	}
 	parsed, _ := keys.Parse(resolved) // nor does an invalid setting
-	hidden := secretsOf(plugins, config, resolved)
+	hidden := secrets.Masker{Plugins: plugins, Providers: providers}.Redactor(config, resolved)
 	for _, r := range plugin.List(parsed) {
 		out = append(out, claim{r, name, plugin, parsed, hidden})
 	}
@@ -76,7 +78,7 @@ func (c claim) digest() string {
 }
 
 // String names the resource without secrets.
-func (c claim) String() string { return c.hidden.hide(resourceName(c.Kind, c.Name, c.System)) }
+func (c claim) String() string { return c.hidden.Hide(resourceName(c.Kind, c.Name, c.System)) }
 
 func resourceName(kind, name, system string) string {
 	if system == "" {
@@ -174,23 +176,14 @@ func (s *systems) same(ctx context.Context, c claim, others []claim) (out []clai
 	return out
 }
 
-// Conflict is a resource of a configuration that somebody else uses.
-type Conflict struct {
-	// Key is the setting that names the resource.
-	Key     string `json:"key"`
-	Message string `json:"message"`
-	// Refused means that it is an error, not a warning.
-	Refused bool `json:"refused"`
-}
-
 // conflict describes that another connector uses the resource of c; false if none does, or if that does no harm.
-func (s *systems) conflict(ctx context.Context, c claim, all []claim) (Conflict, bool) {
+func (s *systems) conflict(ctx context.Context, c claim, all []claim) (validate.Conflict, bool) {
 	if c.Conflict == "" {
-		return Conflict{}, false
+		return validate.Conflict{}, false
 	}
 	others := slices.DeleteFunc(s.same(ctx, c, all), func(o claim) bool { return o.connector == c.connector })
 	if len(others) == 0 {
-		return Conflict{}, false
+		return validate.Conflict{}, false
 	}
 	exclusive := slices.IndexFunc(others, func(o claim) bool { return o.Exclusive })
 	other, why := others[max(0, exclusive)], c.Conflict
@@ -200,23 +193,23 @@ func (s *systems) conflict(ctx context.Context, c claim, all []claim) (Conflict,
 	return c.conflictWith("Connector "+other.connector, why, c.Exclusive || exclusive >= 0), true
 }
 
-func (c claim) conflictWith(user, why string, refused bool) Conflict {
+func (c claim) conflictWith(user, why string, refused bool) validate.Conflict {
 	fix := fmt.Sprintf("Set another %q", c.Key)
 	if c.plugin.Suggest != nil && c.connector != "" {
 		if own := c.plugin.Suggest(c.connector)[c.Key]; own != "" && own != c.Name {
 			fix += ", such as " + own
 		}
 	}
-	return Conflict{c.Key, fmt.Sprintf("%s uses the %s. %s. %s.", user, c, why, fix), refused}
+	return validate.Conflict{Key: c.Key, Message: fmt.Sprintf("%s uses the %s. %s. %s.", user, c, why, fix), Refused: refused}
 }
 
 // Conflicts compares the resources of configurations without connecting to anything. It returns the
 // conflicts of each with those before it.
-func (o *Validator) Conflicts(configs []map[string]string) [][]Conflict {
+func Conflicts(plugins *connect.Plugins, providers secrets.Providers, configs []map[string]string) [][]validate.Conflict {
 	var before []claim
-	out, s := make([][]Conflict, len(configs)), &systems{offline: true}
+	out, s := make([][]validate.Conflict, len(configs)), &systems{offline: true}
 	for i, config := range configs {
-		own := claimsOf(o.Plugins, o.Providers, config["name"], config)
+		own := claimsOf(plugins, providers, config["name"], config)
 		for _, c := range own {
 			if found, ok := s.conflict(context.Background(), c, before); ok {
 				out[i] = append(out[i], found)
@@ -229,7 +222,7 @@ func (o *Validator) Conflicts(configs []map[string]string) [][]Conflict {
 
 // conflicts returns the conflicts of a configuration with the stored connectors. Those that the connector has already are
 // not refused, so that it can still be changed. With strangers, it also asks the systems who uses the exclusive resources.
-func (w *Worker) conflicts(ctx context.Context, config map[string]string, strangers bool) (out []Conflict) {
+func (w *Worker) conflicts(ctx context.Context, config map[string]string, strangers bool) (out []validate.Conflict) {
 	name := config["name"]
 	own := w.claimsOf(name, config)
 	if len(own) == 0 {
@@ -253,38 +246,26 @@ func (w *Worker) conflicts(ctx context.Context, config map[string]string, strang
 
 // stranger reports that something outside of the group uses an exclusive resource. A connector with offsets may be its
 // successor, and so may one that has left the resource itself.
-func (w *Worker) stranger(ctx context.Context, c claim) (Conflict, bool) {
+func (w *Worker) stranger(ctx context.Context, c claim) (validate.Conflict, bool) {
 	if !c.Exclusive || c.plugin.Inspect == nil {
-		return Conflict{}, false
+		return validate.Conflict{}, false
 	}
 	for _, l := range w.config.Leftovers() {
 		if l.Connector == c.connector && l.Resource == c.digest() {
-			return Conflict{}, false
+			return validate.Conflict{}, false
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	state, err := c.plugin.Inspect(ctx, c.config, c.Resource, nil)
 	if err != nil || state.User == "" {
-		return Conflict{}, false // the plugin's Probe reports a system that cannot be reached
+		return validate.Conflict{}, false // the plugin's Probe reports a system that cannot be reached
 	}
 	_, exists := w.config.Connector(c.connector)
 	if stored, err := w.offsets.Load(ctx, c.connector); !exists && (err != nil || len(stored) > 0) {
-		return Conflict{}, false
+		return validate.Conflict{}, false
 	}
-	return c.conflictWith("Another client ("+c.hidden.hide(state.User)+")", c.Conflict, true), true
-}
-
-// addConflicts adds conflicts as errors and warnings.
-func (i *ConfigInfos) addConflicts(all []Conflict) {
-	i.Conflicts = all
-	for _, c := range all {
-		if c.Refused {
-			i.Add(c.Key, c.Message)
-		} else {
-			i.Warnings = append(i.Warnings, c.Message)
-		}
-	}
+	return c.conflictWith("Another client ("+c.hidden.Hide(state.User)+")", c.Conflict, true), true
 }
 
 // lockResources keeps other operations from taking or dropping resources with the names of these. Only the leader changes
@@ -309,9 +290,9 @@ func (w *Worker) lockResources(claims []claim) (unlock func()) {
 // reserve refuses a configuration whose resources another connector has. Nobody else gets them until release is called.
 func (w *Worker) reserve(ctx context.Context, config map[string]string) (release func(), err error) {
 	release = w.lockResources(w.claimsOf(config["name"], config))
-	var infos ConfigInfos
-	infos.addConflicts(w.conflicts(ctx, config, false))
-	if err := refusal(&infos); err != nil {
+	var infos validate.ConfigInfos
+	infos.AddConflicts(w.conflicts(ctx, config, false))
+	if err := infos.Refusal(); err != nil {
 		release()
 		return nil, err
 	}

@@ -68,7 +68,7 @@ func TestEveryChangeRefusesAResourceOfAnotherConnector(t *testing.T) {
 		_, sink := w.Create(ctx, "new", source("connector.class", "FakeSink", "topics", "t", "file", file), "")
 		_, _, put := w.Put(ctx, "second", source("file", file))
 		_, patched := w.Patch(ctx, "second", map[string]*string{"file": &file})
-		for what, err := range map[string]error{"validate": refusal(infos), "create": created, "sink": sink, "put": put, "patch": patched} {
+		for what, err := range map[string]error{"validate": infos.Refusal(), "create": created, "sink": sink, "put": put, "patch": patched} {
 			if status(err) != 400 || !strings.Contains(err.Error(), "Connector "+user+" uses the disk x") || !strings.Contains(err.Error(), `"file"`) {
 				t.Errorf("%s with %s: %v", what, file, err)
 			}

@@ -6,14 +6,20 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -40,7 +46,7 @@ func secretive(t *testing.T) (*setting, *lockedBuffer) {
 	s := newSetting(t)
 	log := &lockedBuffer{}
 	s.o.Log = slog.New(slog.NewJSONHandler(log, nil))
-	s.o.Providers = Providers{"p": func(_, _ string) (string, bool, error) { return "top-s3cret", true, nil }}
+	s.o.Providers = secrets.Providers{"p": func(_, _ string) (string, bool, error) { return "top-s3cret", true, nil }}
 	return s, log
 }
 
@@ -115,4 +121,191 @@ func TestSecretsAreNotInTraces(t *testing.T) {
 	testkit.Must(t, err)
 	defer stored.Close()
 	hidden(t, "the status topic", stored.Tasks("c"))
+}
+
+func TestSecretsAreShownOnRequest(t *testing.T) {
+	s, log := secretive(t)
+	s.o.ShowSecrets = true
+	w := s.start(t)
+	config := source("name", "c", "pass", "own-s3cret", "file", "http://me:url-s3cret@host", "more", "${p:x}")
+	info, err := w.Create(testkit.Deadline(t), "c", config, "")
+	testkit.Must(t, err)
+	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
+	tasks, err := w.TaskConfigs("c")
+	testkit.Must(t, err)
+	for _, shown := range []map[string]string{info.Config, tasks[0].Config} {
+		for key, value := range config {
+			if shown[key] != value {
+				t.Errorf("%s is %q, want %q", key, shown[key], value)
+			}
+		}
+	}
+	hidden(t, "the log", log.String())
+}
+
+// TestResponsesContainNoSecrets sends all requests about a connector that has secrets in all kinds of settings.
+func TestResponsesContainNoSecrets(t *testing.T) {
+	s, log := secretive(t)
+	s.o.Override = validate.OverridePolicy{Name: "None"}
+	s.world.run = func(context.Context, string) error { return errors.New("dial http://me:url-s3cret@host: refused") }
+	w := s.start(t)
+	ctx := testkit.Deadline(t)
+	config := source("name", "c", "pass", "own-s3cret", "db_pass", "any-s3cret", "file", "http://me:url-s3cret@host,http://me:2nd-s3cret@host", "api_key", "key-s3cret", "more", "${p:x}",
+		runtime.RestartMaxAttempts, "0")
+	info, err := w.Create(ctx, "c", maps.Clone(config), "")
+	testkit.Must(t, err)
+	hidden(t, "the response to POST", info)
+	eventuallyStates(t, w, "c", "RUNNING 0:FAILED")
+	st, err := w.Status("c")
+	testkit.Must(t, err)
+	hidden(t, "the status", st)
+	_, err = w.Restart(ctx, topics.Restart{Connector: "c", IncludeTasks: true})
+	testkit.Must(t, err)
+	testkit.Eventually(t, "the task has run again", func() bool { return s.world.runsOf("c-0") == 2 })
+	s.world.set(func() {
+		for _, run := range s.world.runs["c-0"] {
+			hidden(t, "redacted text of the task", run.o.Redact("dial http://me:url-s3cret@host with key-s3cret or top-s3cret"))
+		}
+	})
+	tasks, err := w.TaskConfigs("c")
+	testkit.Must(t, err)
+	hidden(t, "the tasks", tasks)
+	infos, err := w.Validate(ctx, "FakeSource", info.Config)
+	testkit.Must(t, err)
+	hidden(t, "validate", infos)
+	if infos.ErrorCount != 0 {
+		t.Errorf("validating the response to POST returns errors: %v", infos.Errors())
+	}
+	wrong := maps.Clone(config)
+	wrong["tasks.max"], wrong["producer.override.sasl.jaas.config"], wrong["file"] = "http://me:url-s3cret@host", "jaas-s3cret", "${p:x}/http://me:url-s3cret@host"
+	infos, err = w.Validate(ctx, "FakeSource", wrong)
+	testkit.Must(t, err)
+	hidden(t, "validation errors", infos)
+	if infos.ErrorCount != 2 {
+		t.Errorf("the errors are %v", infos.Errors())
+	}
+	info.Config["tasks.max"] = "2"
+	_, _, err = w.Put(ctx, "c", info.Config)
+	testkit.Must(t, err)
+	stored, _ := w.config.Connector("c")
+	config["tasks.max"] = "2"
+	if !maps.Equal(stored.Config, config) {
+		t.Errorf("masks were stored instead of secrets: %v", stored.Config)
+	}
+	hidden(t, "the log", log.String())
+}
+
+// TestPlaceholderThatCanNoLongerBeResolved checks that tasks fail instead of using the placeholder literally, for
+// example after the worker was started without an environment variable.
+func TestPlaceholderThatCanNoLongerBeResolved(t *testing.T) {
+	s := newSetting(t)
+	var gone atomic.Bool
+	s.o.Providers = secrets.Providers{"p": func(_, _ string) (string, bool, error) { return "s3cret", !gone.Load(), nil }}
+	w := s.start(t)
+	create(t, w, "c", source("pass", "${p:x}"))
+	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
+	gone.Store(true)
+	testkit.Must(t, w.RestartTask(testkit.Deadline(t), "c", 0))
+	testkit.Eventually(t, "the task fails", func() bool {
+		st, err := w.TaskStatus("c", 0)
+		testkit.Must(t, err)
+		return st.State == "FAILED" && strings.Contains(st.Trace, "the config provider p has no value for x")
+	})
+	_, err := w.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: true})
+	testkit.Must(t, err)
+	testkit.Eventually(t, "the connector fails", func() bool {
+		st, err := w.Status("c")
+		testkit.Must(t, err)
+		return st.Connector.State == "FAILED" && strings.Contains(st.Connector.Trace, "the config provider p has no value for x")
+	})
+	gone.Store(false)
+	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
+}
+
+func TestSaltsKeepTheirColumns(t *testing.T) {
+	const key = "column.mask.hash.MD5.with.salt."
+	s, _ := secretive(t)
+	w := s.start(t)
+	ctx := testkit.Deadline(t)
+	create(t, w, "c", source(key+"z-s3cret", "a", key+"y-s3cret", "b", key+"x-s3cret", "c"))
+	info, err := w.Info("c")
+	testkit.Must(t, err)
+	hidden(t, "the configuration", info)
+	infos, err := w.Validate(ctx, "FakeSource", info.Config)
+	testkit.Must(t, err)
+	hidden(t, "validate", infos)
+	delete(info.Config, key+"[hidden]")
+	_, _, err = w.Put(ctx, "c", info.Config)
+	testkit.Must(t, err)
+	columns := "c,d"
+	_, err = w.Patch(ctx, "c", map[string]*string{key + "[hidden]2": &columns})
+	testkit.Must(t, err)
+	stored, _ := w.config.Connector("c")
+	if got := connect.WithPrefix(stored.Config, key); !maps.Equal(got, map[string]string{"y-s3cret": "b", "x-s3cret": "c,d"}) {
+		t.Errorf("the salts are %v", got)
+	}
+	if _, err := w.Create(ctx, "other", source(key+"[hidden]", "a"), ""); status(err) != 400 {
+		t.Errorf("a mask as the salt of a new connector: %v", err)
+	}
+}
+
+// TestStoredSecretsStayWithTheirAddress changes each kind of address with each request that restores secrets.
+func TestStoredSecretsStayWithTheirAddress(t *testing.T) {
+	s, _ := secretive(t)
+	w := s.start(t)
+	create(t, w, "c", source("pass", "s3cret", "database.port", "1", "file", "http://me:s3cret@here", "conninfo", "host=here"))
+	shown := func(key, value string) map[string]string {
+		info, err := w.Info("c")
+		testkit.Must(t, err)
+		info.Config[key] = value
+		return info.Config
+	}
+	for name, send := range map[string]func(ctx context.Context, key, value string) error{
+		"PUT": func(ctx context.Context, key, value string) error {
+			_, _, err := w.Put(ctx, "c", shown(key, value))
+			return err
+		},
+		"PATCH": func(ctx context.Context, key, value string) error {
+			_, err := w.Patch(ctx, "c", map[string]*string{key: &value})
+			return err
+		},
+		"validate": func(ctx context.Context, key, value string) error {
+			infos, err := w.Validate(ctx, "FakeSource", shown(key, value))
+			testkit.Must(t, err)
+			return infos.Refusal()
+		},
+	} {
+		for key, value := range map[string]string{
+			"database.port": "2", "database.hostname": "there", "consumer.override.bootstrap.servers": "there:1", "value.converter.schema.registry.url": "there",
+			"sasl.oauthbearer.token.endpoint.url": "there", "proxyHost": "there", "file": "http://me:[hidden]@there", "conninfo": "host=there",
+		} {
+			if err := send(testkit.Deadline(t), key, value); status(err) != 400 || !strings.Contains(err.Error(), key+" has changed") {
+				t.Errorf("%s with another %s: %v", name, key, err)
+			}
+		}
+		testkit.Must(t, send(testkit.Deadline(t), "report", name))
+	}
+	port, pass, file := "2", "other", "http://me:other@here"
+	_, err := w.Patch(testkit.Deadline(t), "c", map[string]*string{"database.port": &port, "pass": &pass, "file": &file})
+	testkit.Must(t, err)
+}
+
+func TestPasswordThatLooksLikeAPlaceholderIsMasked(t *testing.T) {
+	s, _ := secretive(t)
+	w := s.start(t)
+	create(t, w, "c", source("pass", "${s3cret:x}", "db.password", "a${s3cret:y}", "api.key", "${p:x}"))
+	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
+	info, err := w.Info("c")
+	testkit.Must(t, err)
+	if hidden(t, "the configuration", info); info.Config["api.key"] != "${p:x}" {
+		t.Errorf("a placeholder with a value is shown as %s", info.Config["api.key"])
+	}
+	tasks, err := w.TaskConfigs("c")
+	testkit.Must(t, err)
+	hidden(t, "the tasks", tasks)
+	infos, err := w.Validate(testkit.Deadline(t), "FakeSource", info.Config)
+	testkit.Must(t, err)
+	if hidden(t, "validate", infos); infos.ErrorCount > 0 || !strings.Contains(strings.Join(infos.Warnings, ""), "pass: unknown config provider") {
+		t.Errorf("validation has the errors %q and the warnings %q", infos.Errors(), infos.Warnings)
+	}
 }

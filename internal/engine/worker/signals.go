@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 )
 
@@ -23,11 +24,11 @@ type Signaller interface {
 // or ready for signals.
 func (w *Worker) Signal(ctx context.Context, name string, s connect.Signal) error {
 	if _, ok := w.config.Connector(name); !ok {
-		return notFound("Connector %s not found", name)
+		return problem.NotFound("Connector %s not found", name)
 	}
 	tasks := w.signallers(name)
 	if len(tasks) == 0 {
-		return conflict("Connector %s cannot receive signals at the moment: %v", name, runtime.ErrNotStarted)
+		return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, runtime.ErrNotStarted)
 	}
 	for _, id := range slices.Sorted(maps.Keys(tasks)) {
 		if err := tasks[id].Signal(ctx, s); err != nil {
@@ -42,13 +43,13 @@ func signalProblem(name string, err error) error {
 	var later *connect.RetriableError
 	switch {
 	case errors.Is(err, runtime.ErrNoSignals):
-		return badRequest("Connector %s: %v", name, err)
+		return problem.BadRequest("Connector %s: %v", name, err)
 	case errors.As(err, &refused):
-		return badRequest("Connector %s rejected the signal: %v", name, refused)
+		return problem.BadRequest("Connector %s rejected the signal: %v", name, refused)
 	case errors.Is(err, runtime.ErrNotStarted), errors.Is(err, runtime.ErrPaused), errors.As(err, &later):
-		return conflict("Connector %s cannot receive signals at the moment: %v", name, err)
+		return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, err)
 	default:
-		return internal("Connector %s may or may not have received the signal: %v", name, err)
+		return problem.Internal("Connector %s may or may not have received the signal: %v", name, err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
 	connectjson "github.com/connectd/connectd/internal/format/json"
@@ -131,7 +132,7 @@ func (w *Worker) complete(name string, open []int) bool {
 // that restore their state are left out.
 func (w *Worker) stateParts(name string) (parts []statePart, open []int, err error) {
 	if _, ok := w.config.Connector(name); !ok {
-		return nil, nil, notFound("Connector %s not found", name)
+		return nil, nil, problem.NotFound("Connector %s not found", name)
 	}
 	readers := w.stateReaders(name)
 	var order []string
@@ -142,7 +143,7 @@ func (w *Worker) stateParts(name string) (parts []statePart, open []int, err err
 			continue
 		}
 		if err != nil {
-			return nil, nil, internal("Cannot read the state of connector %s: %v", name, err)
+			return nil, nil, problem.Internal("Cannot read the state of connector %s: %v", name, err)
 		}
 		open = append(open, id)
 		for _, t := range tables {
@@ -157,7 +158,7 @@ func (w *Worker) stateParts(name string) (parts []statePart, open []int, err err
 
 // StateClosed returns the error for a connector whose state is not available on all tasks.
 func StateClosed(name string) error {
-	return conflict("The state of connector %s is not available: its tasks are not running or are restoring it", name)
+	return problem.Conflict("The state of connector %s is not available: its tasks are not running or are restoring it", name)
 }
 
 // ReadState calls fn with the committed entries that a query selects, in the order of the partitions, until fn
@@ -227,13 +228,13 @@ func readProblem(ctx context.Context, name, step string, err error) error {
 	case errors.Is(err, runtime.ErrStateClosed):
 		return StateClosed(name)
 	case errors.Is(err, runtime.ErrNoTime):
-		return badRequest("Transform %s of connector %s has entries without a time: remove the query parameters from and to", step, name)
+		return problem.BadRequest("Transform %s of connector %s has entries without a time: remove the query parameters from and to", step, name)
 	case errors.Is(err, state.ErrCursor):
-		return badRequest("Invalid value of query parameter after: the task has been restarted since; start again without it")
+		return problem.BadRequest("Invalid value of query parameter after: the task has been restarted since; start again without it")
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	return internal("Cannot read the state of transform %s of connector %s: %v", step, name, err)
+	return problem.Internal("Cannot read the state of transform %s of connector %s: %v", step, name, err)
 }
 
 // entryJSON returns an entry as an object. The task is part of it only in the response to a query for one entry: it can
@@ -265,7 +266,7 @@ func noStep(name, step string, steps []string) error {
 	} else if len(steps) > 0 {
 		text += fmt.Sprintf("; stateful transforms: %v", steps)
 	}
-	return notFound("%s", text)
+	return problem.NotFound("%s", text)
 }
 
 // stateReaders returns the tasks of a connector on this worker whose state can be queried.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
@@ -65,19 +66,19 @@ func (w *Worker) ResetState(ctx context.Context, name, step string) (string, err
 	}
 	if len(logs) == 0 {
 		if len(steps) == 0 {
-			err = badRequest("Connector %s has no state: none of its transforms is stateful", name)
+			err = problem.BadRequest("Connector %s has no state: none of its transforms is stateful", name)
 		}
 		return done, err
 	}
 	if w.typeOf(s.Config["connector.class"]) == typeSink {
 		if err := w.writeGroup(ctx, s, nil, logs); err != nil {
-			return "", internal("%v", err)
+			return "", problem.Internal("%v", err)
 		}
 		return done, nil
 	}
 	stored, err := w.offsets.Load(ctx, name)
 	if err != nil {
-		return "", internal("%v", err)
+		return "", problem.Internal("%v", err)
 	}
 	tables, err := w.resetTopicInputs(ctx, s, stored, false, step)
 	if err != nil {
@@ -102,12 +103,12 @@ func (w *Worker) resetTopicInputs(ctx context.Context, s topics.ConnectorState, 
 	}
 	resolved, err := w.o.Providers.Resolve(s.Config)
 	if err != nil {
-		return nil, internal("%v", err)
+		return nil, problem.Internal("%v", err)
 	}
 	o := runtime.TaskOptions{Connector: s.Config["name"], Group: w.o.Group, Config: resolved, Plugins: w.o.Plugins}
 	ps, err := runtime.ResetTopicInputs(ctx, o, w.o.Cluster, stored, all, only)
 	if err != nil {
-		return nil, internal("%v", secretsOf(w.o.Plugins, s.Config, resolved).hideInError(err))
+		return nil, problem.Internal("%v", w.masker.Redactor(s.Config, resolved).HideInError(err))
 	}
 	return ps, nil
 }
@@ -129,12 +130,12 @@ func (w *Worker) statefulSteps(s topics.ConnectorState) ([]state.Step, error) {
 	}
 	resolved, err := w.o.Providers.Resolve(s.Config)
 	if err != nil {
-		return nil, internal("%v", err)
+		return nil, problem.Internal("%v", err)
 	}
 	steps, err := runtime.StatefulSteps(w.o.Plugins, s.Config["name"], resolved)
 	if err != nil {
-		return nil, internal("Cannot determine the state of connector %s, because creating its transforms failed: %v",
-			s.Config["name"], secretsOf(w.o.Plugins, s.Config, resolved).hideInError(err))
+		return nil, problem.Internal("Cannot determine the state of connector %s, because creating its transforms failed: %v",
+			s.Config["name"], w.masker.Redactor(s.Config, resolved).HideInError(err))
 	}
 	return steps, nil
 }
@@ -144,11 +145,11 @@ func checkStateChoice(name string, steps []state.Step, choice string) error {
 	const choices = "state=keep keeps the state, for example to skip a single record; state=reset clears it, to start with empty state at the new offsets"
 	switch {
 	case choice != "" && choice != StateKeep && choice != StateReset:
-		return badRequest("Invalid query parameter state=%s: %s", choice, choices)
+		return problem.BadRequest("Invalid query parameter state=%s: %s", choice, choices)
 	case choice == "" && len(steps) > 0:
-		return badRequest("Connector %s has state in its transform %s, so the query parameter state is required: %s", name, steps[0].Alias, choices)
+		return problem.BadRequest("Connector %s has state in its transform %s, so the query parameter state is required: %s", name, steps[0].Alias, choices)
 	case choice == StateReset && len(steps) == 0:
-		return badRequest("Connector %s has no state to reset", name)
+		return problem.BadRequest("Connector %s has no state to reset", name)
 	}
 	return nil
 }
@@ -162,7 +163,7 @@ func (w *Worker) changelogs(ctx context.Context, s topics.ConnectorState) ([]kaf
 	}
 	all, err := w.o.Cluster.Topics(ctx)
 	if err != nil {
-		return nil, internal("%v", err)
+		return nil, problem.Internal("%v", err)
 	}
 	name := s.Config["name"]
 	var own []string
@@ -175,7 +176,7 @@ func (w *Worker) changelogs(ctx context.Context, s topics.ConnectorState) ([]kaf
 		if !mine && state.MayBeChangelog(w.o.Group, name, topic) {
 			group, connector, ok, err := state.Owner(ctx, runtime.Changelogs(w.o.Cluster), topic)
 			if err != nil {
-				return nil, internal("Failed to read changelog %s: %v", topic, err)
+				return nil, problem.Internal("Failed to read changelog %s: %v", topic, err)
 			}
 			mine = ok && group == w.o.Group && connector == name
 		}
@@ -187,7 +188,7 @@ func (w *Worker) changelogs(ctx context.Context, s topics.ConnectorState) ([]kaf
 			continue
 		}
 		if err != nil {
-			return nil, internal("%v", err)
+			return nil, problem.Internal("%v", err)
 		}
 		for p := range n {
 			out = append(out, kafka.TopicPartition{Topic: topic, Partition: p})
@@ -202,7 +203,7 @@ func (w *Worker) changelogs(ctx context.Context, s topics.ConnectorState) ([]kaf
 func (w *Worker) resetWith(ctx context.Context, s topics.ConnectorState, ps []connect.Position) ([]kafka.TopicPartition, []connect.Position, error) {
 	stored, err := w.offsets.Load(ctx, s.Config["name"])
 	if err != nil {
-		return nil, nil, internal("%v", err)
+		return nil, nil, problem.Internal("%v", err)
 	}
 	whole := slices.ContainsFunc(stored, func(p connect.Position) bool { return runtime.IsTopicInput(p.Partition) })
 	numbers := map[int32]bool{}
@@ -229,7 +230,7 @@ func ofPartitions(logs []kafka.TopicPartition, numbers map[int32]bool) []kafka.T
 }
 
 func sharedState(other string) error {
-	return badRequest("state=reset would also clear the state of source partition %s, whose offset is not altered: "+
+	return problem.BadRequest("state=reset would also clear the state of source partition %s, whose offset is not altered: "+
 		"alter its offset in the same request, or reset all offsets with DELETE", other)
 }
 

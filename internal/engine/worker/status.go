@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -86,7 +87,7 @@ func (w *Worker) Status(name string) (Status, error) {
 	st, ok := w.status.Connector(name)
 	s, exists := w.config.Connector(name)
 	if !ok || !exists {
-		return Status{}, notFound("No status found for connector %s", name)
+		return Status{}, problem.NotFound("No status found for connector %s", name)
 	}
 	class := s.Config["connector.class"]
 	out := Status{Name: name, Tasks: []TaskStatus{}, Type: w.typeOf(class), Standby: w.homes(s)}
@@ -115,7 +116,7 @@ func view(st topics.InstanceStatus, version string) InstanceStatus {
 func (w *Worker) TaskStatus(name string, task int) (TaskStatus, error) {
 	st, ok := w.status.Tasks(name)[task]
 	if !ok {
-		return TaskStatus{}, notFound("No status found for task %s-%d", name, task)
+		return TaskStatus{}, problem.NotFound("No status found for task %s-%d", name, task)
 	}
 	s, _ := w.config.Connector(name)
 	return w.taskStatus(name, task, st, w.versionOf(s.Config["connector.class"])), nil
@@ -188,14 +189,14 @@ func (w *Worker) Reports(name string) map[string]map[int]TaskReport {
 func (w *Worker) TaskConfigs(name string) ([]TaskConfig, error) {
 	s, ok := w.config.Connector(name)
 	if !ok {
-		return nil, notFound("Connector %s not found", name)
+		return nil, problem.NotFound("Connector %s not found", name)
 	}
 	out := []TaskConfig{}
-	m := append(masksOf(w.o.Plugins, s.Config), masksOf(w.o.Plugins, s.AppliedConfig)...) // tasks need not name their plugins
+	m := w.masker.For(s.Config, s.AppliedConfig) // tasks need not name their plugins
 	for i, t := range s.Tasks {
 		shown := maps.Clone(t)
 		if !w.o.ShowSecrets {
-			shown = m.config(t)
+			shown = m.Config(t)
 		}
 		out = append(out, TaskConfig{TaskID{name, i}, shown})
 	}
@@ -247,7 +248,7 @@ func (w *Worker) removal(name string) func(context.Context) error {
 		case <-removed:
 			return nil
 		case <-ctx.Done():
-			return internal("%v", fmt.Errorf("the connector is deleted, but its tasks are still running: %w", context.Cause(ctx)))
+			return problem.Internal("%v", fmt.Errorf("the connector is deleted, but its tasks are still running: %w", context.Cause(ctx)))
 		}
 	}
 }

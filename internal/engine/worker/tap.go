@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
 )
 
@@ -27,7 +28,7 @@ type TapQuery struct {
 func (w *Worker) Tap(ctx context.Context, name string, q TapQuery, opened func(), fn func(trace.Trace) bool) error {
 	s, exists := w.config.Connector(name)
 	if !exists {
-		return notFound("Connector %s not found", name)
+		return problem.NotFound("Connector %s not found", name)
 	}
 	if err := checkTapStep(name, s.Config["transforms"], q.Step); err != nil {
 		return err
@@ -36,11 +37,11 @@ func (w *Worker) Tap(ctx context.Context, name string, q TapQuery, opened func()
 	c := w.connectors[name]
 	w.mu.Unlock()
 	if c == nil {
-		return conflict("Connector %s is being deleted", name)
+		return problem.Conflict("Connector %s is being deleted", name)
 	}
 	tap, err := c.taps.Open(q.Step, q.Rate)
 	if err != nil {
-		return &Problem{429, "Connector " + name + " has the maximum number of taps: close one of them"}
+		return &problem.Error{Status: 429, Message: "Connector " + name + " has the maximum number of taps: close one of them"}
 	}
 	defer tap.Close()
 	opened()
@@ -79,7 +80,7 @@ func checkTapStep(name, transforms, step string) error {
 		return nil
 	}
 	if near := connect.Nearest(step, steps); near != "" {
-		return notFound("Connector %s has no step %s: did you mean %s?", name, step, near)
+		return problem.NotFound("Connector %s has no step %s: did you mean %s?", name, step, near)
 	}
-	return notFound("Connector %s has no step %s, but %s", name, step, strings.Join(steps, ", "))
+	return problem.NotFound("Connector %s has no step %s, but %s", name, step, strings.Join(steps, ", "))
 }

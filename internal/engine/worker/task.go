@@ -98,7 +98,7 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 	if maps.Equal(resolved, t.config) {
 		resolved = t.config // most tasks have no placeholders, and need no copy
 	}
-	missing, _ := c.w.o.Providers.unresolved(t.config)
+	missing, _ := c.w.o.Providers.Unresolved(t.config)
 	lost := slices.DeleteFunc(missing, func(e connect.ConfigError) bool { return strings.Contains(c.set.resolved[e.Key], e.Value) })
 	if len(lost) > 0 { // they were resolved when the tasks were configured
 		return nil, lost
@@ -107,7 +107,7 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 	o := runtime.TaskOptions{
 		Connector: c.name, Task: t.id, Tasks: c.set.tasks, Group: c.w.o.Group, Config: c.set.resolved, TaskConfig: resolved, Plugins: c.w.o.Plugins, Clusters: c.w.o.Clusters,
 		Worker: c.w.o.Settings, Offsets: offsetStore{c.w.offsets}, StateDir: filepath.Join(c.w.o.StateDir, stateName(c.name)),
-		Log: c.w.o.Log, Redact: c.hidden().hide, Now: c.w.o.Now, Crash: c.w.o.Crash, Taps: c.taps, Memory: &c.memory, OnTopic: func(topic string) { c.useTopic(topic, t.id) }, OnRunning: func() {
+		Log: c.w.o.Log, Redact: c.hidden().Hide, Now: c.w.o.Now, Crash: c.w.o.Crash, Taps: c.taps, Memory: &c.memory, OnTopic: func(topic string) { c.useTopic(topic, t.id) }, OnRunning: func() {
 			c.warnings.Clear(warnRestarting, taskKey(t.id))
 			up.Store(true)
 			c.poke()
@@ -228,7 +228,7 @@ func (c *connector) taskEnded(e taskEnd) {
 		c.drop(t.id)
 		return
 	}
-	t.failed = c.hidden().hideInError(e.err)
+	t.failed = c.hidden().HideInError(e.err)
 	c.log.Error("task failed", "task", t.id, "error", t.failed)
 	c.warnings.Clear(warnRestarting, taskKey(t.id)) // the status has the error
 	now := c.w.o.Now()

@@ -71,7 +71,7 @@ func (c *connector) adopt(s topics.ConnectorState) {
 		return
 	}
 	if infos, err := c.w.validated(s.AppliedConfig); err == nil {
-		c.set.ignored = infos.ignored
+		c.set.ignored = infos.Ignored
 	}
 }
 

@@ -14,7 +14,9 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/group"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // Worker runs the connectors of the config topic. Its methods are safe for concurrent use.
@@ -22,6 +24,7 @@ type Worker struct {
 	o       Options
 	log     *slog.Logger // Options.Log with the component "worker"
 	config  *topics.Config
+	masker  secrets.Masker
 	offsets Offsets
 	status  Statuses
 	closers []func()
@@ -63,7 +66,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	if o.NewTask == nil {
 		o.NewTask = func(t runtime.TaskOptions) (TaskRunner, error) { return runtime.NewTask(t) }
 	}
-	w := &Worker{o: o, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{}, failed: make(chan error, 1), regrouped: make(chan struct{}, 1)}
+	w := &Worker{o: o, masker: secrets.Masker{Plugins: o.Plugins, Providers: o.Providers}, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{}, failed: make(chan error, 1), regrouped: make(chan struct{}, 1)}
 	w.watched.pokes, w.watched.seen = make(chan struct{}, 1), map[string]seenLeftover{}
 	if err := w.open(ctx); err != nil {
 		w.close()
@@ -251,7 +254,7 @@ func (w *Worker) typeOf(class string) string {
 // taskClass returns the class name of a connector's tasks in Kafka Connect, so that it could run the
 // stored task configurations.
 func (w *Worker) taskClass(connector string) string {
-	if _, info := findConnector(w.o.Plugins, connector); info != nil {
+	if _, info := validate.FindConnector(w.o.Plugins, connector); info != nil {
 		connector = info.Class
 	}
 	if strings.HasPrefix(connector, "org.apache.kafka.connect.") {
@@ -268,4 +271,14 @@ func (w *Worker) versionOf(class string) string {
 		return p.Version
 	}
 	return ""
+}
+
+func list(text string) []string {
+	var out []string
+	for _, s := range strings.Split(text, ",") {
+		if s = strings.TrimSpace(s); s != "" {
+			out = append(out, s)
+		}
+	}
+	return out
 }

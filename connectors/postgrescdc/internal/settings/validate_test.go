@@ -13,7 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/test/differences"
 )
@@ -33,7 +33,7 @@ func TestValidationMatchesDebezium(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check := worker.Validator{Plugins: &connect.Plugins{Sources: []connect.SourcePlugin{{PluginInfo: PluginInfo()}}, Converters: format.Plugins()},
+	check := validate.Validator{Plugins: &connect.Plugins{Sources: []connect.SourcePlugin{{PluginInfo: PluginInfo()}}, Converters: format.Plugins()},
 		Settings: runtime.WorkerSettings{Converters: map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter"}}}
 	for _, line := range bytes.Split(bytes.TrimSpace(data), []byte("\n")) {
 		var want struct {

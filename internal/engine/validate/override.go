@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package validate
 
 import (
 	"maps"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/secrets"
 )
 
 // OverridePolicy is connector.client.config.override.policy.
@@ -46,7 +47,7 @@ func (v *validation) overrides(policy OverridePolicy) {
 			if !ok || !policy.refuses(rest) {
 				continue
 			}
-			value = masks{}.value(rest, value)
+			value = secrets.Masks{}.Value(rest, value)
 			v.add(key, connect.ConfigError{Key: key, Value: value, Rule: "the worker's policy " + policy.Name + " does not allow '" + rest + "' to be overridden in the connector configuration"}.Error())
 		}
 	}

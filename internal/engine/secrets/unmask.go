@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package secrets
 
 import (
 	"maps"
@@ -18,35 +18,35 @@ var (
 	addressValue = regexp.MustCompile(`(?i)^\s*(?:jdbc:|[\w:+.-]+://)|(?:^|[\s;])(?:host|hostaddr|port|server)\s*=[^=]`)
 )
 
-// unmask restores stored secrets where a client has sent back the masks of an earlier response. A secret is only restored
+// Unmask restores stored secrets where a client has sent back the masks of an earlier response. A secret is only restored
 // for the servers that it was stored for, and only if it would be masked again. Validation refuses the masks that remain.
-func unmask(plugins *connect.Plugins, config, stored map[string]string) {
-	for key, shown := range maskedKeys(stored) {
+func (k Masker) Unmask(config, stored map[string]string) {
+	for key, shown := range MaskedKeys(stored) {
 		if value, ok := config[shown]; ok {
 			config[key] = value
 			delete(config, shown)
 		}
 	}
-	if changedAddress(plugins, config, stored) != "" {
+	if k.changedAddress(config, stored) != "" {
 		return
 	}
-	before, after := masksOf(plugins, stored), masksOf(plugins, config)
+	before, after := k.For(stored), k.For(config)
 	for key, value := range config {
-		if s, ok := stored[key]; ok && before.standsFor(key, value, s) && after.value(key, s) == before.value(key, s) {
+		if s, ok := stored[key]; ok && before.standsFor(key, value, s) && after.Value(key, s) == before.Value(key, s) {
 			config[key] = s
 		}
 	}
 }
 
 // standsFor reports whether a value is the mask of a stored one.
-func (m masks) standsFor(key, value, stored string) bool {
-	return value == connect.Hidden || strings.Contains(value, connect.Hidden) && value == m.value(key, stored)
+func (m Masks) standsFor(key, value, stored string) bool {
+	return value == connect.Hidden || strings.Contains(value, connect.Hidden) && value == m.Value(key, stored)
 }
 
 // changedAddress returns a setting with an address that was added, changed or removed; "" for none. Which secret a plugin
 // sends to which address is not known, so each one counts for all secrets.
-func changedAddress(plugins *connect.Plugins, config, stored map[string]string) string {
-	m := masksOf(plugins, stored)
+func (k Masker) changedAddress(config, stored map[string]string) string {
+	m := k.For(stored)
 	for _, keys := range []map[string]string{config, stored} {
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			value, old := config[key], stored[key]
@@ -58,10 +58,10 @@ func changedAddress(plugins *connect.Plugins, config, stored map[string]string) 
 	return ""
 }
 
-// masksLeft returns an error for each setting with a mask that unmask has not replaced.
-func masksLeft(plugins *connect.Plugins, config, stored map[string]string) connect.ConfigErrors {
+// MasksLeft returns an error for each setting with a mask that Unmask has not replaced.
+func (k Masker) MasksLeft(config, stored map[string]string) connect.ConfigErrors {
 	var errs connect.ConfigErrors
-	address := changedAddress(plugins, config, stored)
+	address := k.changedAddress(config, stored)
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		if !strings.Contains(key, connect.Hidden) && !strings.Contains(config[key], connect.Hidden) {
 			continue

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package validate
 
 import (
 	"fmt"
@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/java/javatext"
 )
 
@@ -54,8 +56,8 @@ type ConfigInfos struct {
 	Conflicts []Conflict `json:"connectd_conflicts,omitempty"`
 	// Suggestions are settings that give a new connector resources of its own.
 	Suggestions map[string]string `json:"connectd_suggestions,omitempty"`
-	// ignored are the settings without effect that the task should report as warnings.
-	ignored []connect.Warning
+	// Ignored are the settings without effect that the task should report as warnings.
+	Ignored []connect.Warning `json:"-"`
 }
 
 // Errors returns all messages in order.
@@ -85,13 +87,13 @@ type validation struct {
 func (o *Validator) check(props map[string]string, pending map[string]bool) (*ConfigInfos, error) {
 	class, ok := props["connector.class"]
 	if !ok || strings.TrimSpace(class) == "" {
-		return nil, badRequest("Connector config %s contains no connector type", javatext.Settings(masked(props)))
+		return nil, problem.BadRequest("Connector config %s contains no connector type", javatext.Settings(secrets.Masks{}.Config(props)))
 	}
 	v := &validation{Validator: o, props: props, index: map[string]int{}, pending: pending}
 	v.infos.Name, v.infos.Groups, v.infos.Configs = class, []string{}, []ConfigInfo{}
-	kind, info := findConnector(o.Plugins, class)
+	kind, info := FindConnector(o.Plugins, class)
 	if info == nil {
-		return nil, badRequest("%s", unknownConnector(o.Plugins, class))
+		return nil, problem.BadRequest("%s", UnknownConnector(o.Plugins, class))
 	}
 	v.renamed = info.Renamed
 	v.declare(props, v.frameworkKeys(kind, info), "", true)
@@ -119,7 +121,8 @@ func (v *validation) failed() bool {
 	return slices.ContainsFunc(v.infos.Configs, func(c ConfigInfo) bool { return len(c.Value.Errors) > 0 })
 }
 
-func findConnector(plugins *connect.Plugins, class string) (connect.PluginKind, *connect.PluginInfo) {
+// FindConnector returns the source or sink of a class; nil if there is none.
+func FindConnector(plugins *connect.Plugins, class string) (connect.PluginKind, *connect.PluginInfo) {
 	if p := plugins.Source(class); p != nil {
 		return connect.KindSource, &p.PluginInfo
 	}
@@ -129,8 +132,8 @@ func findConnector(plugins *connect.Plugins, class string) (connect.PluginKind, 
 	return "", nil
 }
 
-// unknownConnector names the nearest class first, then all of them.
-func unknownConnector(plugins *connect.Plugins, class string) string {
+// UnknownConnector names the nearest class first, then all of them.
+func UnknownConnector(plugins *connect.Plugins, class string) string {
 	var names, simple []string
 	for i := range plugins.Sources {
 		names = append(names, plugins.Sources[i].Class)
@@ -149,10 +152,6 @@ func unknownConnector(plugins *connect.Plugins, class string) string {
 		hint = " (" + other + ")"
 	}
 	return fmt.Sprintf("Failed to find any class that implements Connector and which name matches %s%s, available connectors are: %s", class, hint, strings.Join(names, ", "))
-}
-
-func (w *Worker) unknownClass(class string) error {
-	return badRequest("%s", unknownConnector(w.o.Plugins, class))
 }
 
 // declare adds settings with their values and errors. local has the properties with this prefix,
@@ -245,8 +244,8 @@ func (v *validation) addErrors(errs connect.ConfigErrors, prefix string) {
 // ignore adds a warning about a setting that has no effect.
 func (v *validation) ignore(key, text string) {
 	v.infos.Warnings = append(v.infos.Warnings, text)
-	if len(v.infos.ignored) < mostIgnored {
-		v.infos.ignored = append(v.infos.ignored, connect.Warning{Kind: "setting_ignored", Subject: key, Message: text})
+	if len(v.infos.Ignored) < mostIgnored {
+		v.infos.Ignored = append(v.infos.Ignored, connect.Warning{Kind: "setting_ignored", Subject: key, Message: text})
 	}
 }
 
@@ -291,4 +290,46 @@ func Describe(keys []connect.ConfigKey) []*Definition {
 		positions[keys[i].Group]++
 	}
 	return out
+}
+
+// Add adds an error to a setting.
+func (i *ConfigInfos) Add(key, text string) {
+	i.ErrorCount++
+	for n := range i.Configs {
+		if v := &i.Configs[n].Value; v.Name == key {
+			v.Errors = append(v.Errors, text)
+			return
+		}
+	}
+	i.Configs = append(i.Configs, ConfigInfo{Value: ConfigValue{Name: key, Recommended: []string{}, Errors: []string{text}, Visible: true}})
+}
+
+// Conflict is a resource of a configuration that somebody else uses.
+type Conflict struct {
+	// Key is the setting that names the resource.
+	Key     string `json:"key"`
+	Message string `json:"message"`
+	// Refused means that it is an error, not a warning.
+	Refused bool `json:"refused"`
+}
+
+// AddConflicts adds conflicts as errors and warnings.
+func (i *ConfigInfos) AddConflicts(all []Conflict) {
+	i.Conflicts = all
+	for _, c := range all {
+		if c.Refused {
+			i.Add(c.Key, c.Message)
+		} else {
+			i.Warnings = append(i.Warnings, c.Message)
+		}
+	}
+}
+
+// Refusal combines the errors of a validation result into one; nil if there are none.
+func (i *ConfigInfos) Refusal() error {
+	if errs := i.Errors(); len(errs) > 0 {
+		return problem.BadRequest("Connector configuration is invalid and contains the following %d error(s):\n%s\nYou can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
+			len(errs), strings.Join(errs, "\n"))
+	}
+	return nil
 }

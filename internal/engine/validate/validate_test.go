@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package validate
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +11,10 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/transforms"
 )
@@ -26,7 +30,7 @@ func validator(plugins *connect.Plugins, policy OverridePolicy) *Validator {
 // checked returns the errors and warnings of a configuration.
 func checked(t *testing.T, policy OverridePolicy, config map[string]string) (errs, warnings []string) {
 	t.Helper()
-	plugins := newWorld().plugins()
+	plugins := fakePlugins()
 	plugins.Transforms, plugins.Predicates = transforms.Plugins(), transforms.Predicates()
 	infos, err := validator(plugins, policy).Validate(config)
 	testkit.Must(t, err)
@@ -155,7 +159,7 @@ func TestWarningsSuggestTheCorrectKey(t *testing.T) {
 
 // TestSinkCannotUseTheWorkerGroup also checks that the error is included in error_count.
 func TestSinkCannotUseTheWorkerGroup(t *testing.T) {
-	v := validator(newWorld().plugins(), OverridePolicy{Name: "All"})
+	v := validator(fakePlugins(), OverridePolicy{Name: "All"})
 	v.Group = "workers"
 	infos, err := v.Validate(source("name", "n", "connector.class", "FakeSink", "topics", "t", "consumer.override.group.id", "workers"))
 	if err != nil || infos.ErrorCount != 1 || !strings.Contains(infos.Errors()[0], "conflicts with Connect worker group workers") {
@@ -174,7 +178,7 @@ func TestValidationOfLargeConfigurations(t *testing.T) {
 		t.Errorf("%d errors, %d warnings", len(errs), len(warnings))
 	}
 	config["one.more"] = "x"
-	_, err := validator(newWorld().plugins(), OverridePolicy{}).Validate(config)
+	_, err := validator(fakePlugins(), OverridePolicy{}).Validate(config)
 	if status(err) != 400 || !strings.Contains(err.Error(), "limit of 10000 settings") {
 		t.Errorf("too many settings: %v", err)
 	}
@@ -183,7 +187,7 @@ func TestValidationOfLargeConfigurations(t *testing.T) {
 // TestDurationsAreReportedWithTheirDeclaredNames: user interfaces look up values by declared names.
 func TestDurationsAreReportedWithTheirDeclaredNames(t *testing.T) {
 	config := source("name", "n", "transforms", "w", "transforms.w.type", "Window", "transforms.w.size", "5s", "transforms.w.aggregates", "n = count()")
-	plugins := newWorld().plugins()
+	plugins := fakePlugins()
 	plugins.Transforms = transforms.Plugins()
 	infos, err := validator(plugins, OverridePolicy{}).Validate(config)
 	testkit.Must(t, err)
@@ -194,7 +198,7 @@ func TestDurationsAreReportedWithTheirDeclaredNames(t *testing.T) {
 }
 
 func TestConnectorClasses(t *testing.T) {
-	p := newWorld().plugins()
+	p := fakePlugins()
 	v := validator(p, OverridePolicy{})
 	for _, class := range []string{"test.FakeSourceConnector", "FakeSourceConnector", "FakeSource"} {
 		if infos, err := v.Validate(map[string]string{"connector.class": class, "name": "n", "file": "f"}); err != nil || infos.Name != class || infos.ErrorCount != 0 {
@@ -222,7 +226,7 @@ func TestOrderInGroup(t *testing.T) {
 }
 
 func TestDefaultConvertersAreThoseOfTheWorker(t *testing.T) {
-	infos, err := validator(newWorld().plugins(), OverridePolicy{}).Validate(source("name", "n"))
+	infos, err := validator(fakePlugins(), OverridePolicy{}).Validate(source("name", "n"))
 	testkit.Must(t, err)
 	for key, want := range map[string]string{
 		"key.converter": "org.apache.kafka.connect.storage.StringConverter", "header.converter": simpleHeaders, "connector.plugin.version": "7",
@@ -234,33 +238,69 @@ func TestDefaultConvertersAreThoseOfTheWorker(t *testing.T) {
 	}
 }
 
-func TestGroupsOfSinks(t *testing.T) {
-	s := newSetting(t)
-	name := s.o.Group
-	s.o.Group = "connect-" + name
-	w := s.start(t)
-	for key, config := range map[string]map[string]string{
-		"name":                       source("connector.class", "FakeSink", "topics", "t", "name", name),
-		"consumer.override.group.id": source("connector.class", "FakeSink", "topics", "t", "name", "n", "consumer.override.group.id", s.o.Group),
+// TestUnresolvedPlaceholders checks that placeholders without a value are reported, since connectors would use
+// them literally.
+func TestUnresolvedPlaceholders(t *testing.T) {
+	t.Setenv("CONNECTD_TEST_FILE", "in.txt")
+	providers, errs := secrets.NewProviders([]string{"env", "file", "directory"}, nil, nil)
+	testkit.Must(t, errs.OrNil())
+	v := validator(fakePlugins(), OverridePolicy{})
+	v.Providers = providers
+	for _, c := range []struct {
+		value, mistake, warning string
+		elsewhere               bool
+	}{
+		{"${env:CONNECTD_TEST_FILE}", "", "", false},
+		{"${env:CONNECTD_TEST_NONE}", "the config provider env has no value for CONNECTD_TEST_NONE", "", false},
+		{"${env:CONNECTD_TEST_NONE}", "", "the config provider env has no value for CONNECTD_TEST_NONE", true},
+		{"${vault:a:b}", "", "unknown config provider vault", false},
 	} {
-		_, err := w.Create(testkit.Deadline(t), config["name"], config, "")
-		if status(err) != 400 || !strings.Contains(err.Error(), "onnect worker group") {
-			t.Errorf("%s: %v", key, err)
+		v.Elsewhere = c.elsewhere
+		infos, err := v.Validate(source("name", "n", "file", c.value))
+		testkit.Must(t, err)
+		for want, got := range map[string]string{"e" + c.mistake: strings.Join(infos.Errors(), "\n"), "w" + c.warning: strings.Join(infos.Warnings, "\n")} {
+			if want = want[1:]; (want == "") != (got == "") || !strings.Contains(got, want) {
+				t.Errorf("%s: %q, want %q", c.value, got, want)
+			}
 		}
+	}
+	v.Elsewhere = false
+	if infos, err := v.Validate(source("name", "n", "pass", "${env:CONNECTD_TEST_NONE}")); err != nil || !strings.Contains(strings.Join(infos.Errors(), ""), "${env:CONNECTD_TEST_NONE}") {
+		t.Errorf("the placeholder of a secret is hidden: %v, %v", infos.Errors(), err)
+	}
+	v.Elsewhere = true
+	if infos, err := v.Validate(source("name", "n", "tasks.max", "${env:CONNECTD_TEST_NONE}")); err != nil || infos.ErrorCount != 0 {
+		t.Errorf("a number that only the worker can resolve: %v, %v", infos, err)
 	}
 }
 
-// TestFirstTaskReportsIgnoredSettings checks that misspelt settings are visible in the status.
-func TestFirstTaskReportsIgnoredSettings(t *testing.T) {
-	s := newSetting(t)
-	w := s.start(t)
-	create(t, w, "c", source("tasks.max", "2", "task.max", "3"))
-	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING 1:RUNNING")
-	for name, want := range map[string]int{"c-0": 1, "c-1": 0} {
-		var got []connect.Warning
-		s.world.set(func() { got = s.world.runs[name][0].o.Warnings })
-		if len(got) != want || want > 0 && (got[0].Subject != "task.max" || !strings.Contains(got[0].Message, "did you mean tasks.max?")) {
-			t.Errorf("%s has warnings %+v", name, got)
-		}
+// fakePlugins are a source and a sink that do nothing.
+func fakePlugins() *connect.Plugins {
+	keys := connect.Define(connect.StringKey("file", "", "A file.").Require(), connect.PasswordKey("pass", "A secret."))
+	return &connect.Plugins{
+		Converters: format.Plugins(),
+		Sources:    []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "test.FakeSourceConnector", Version: "7", Config: keys}}},
+		Sinks:      []connect.SinkPlugin{{PluginInfo: connect.PluginInfo{Class: "test.FakeSinkConnector", Version: "7", Config: keys}}},
 	}
+}
+
+// source returns a configuration of the fake source with additional settings, given as keys and values.
+func source(pairs ...string) map[string]string {
+	out := map[string]string{"connector.class": "FakeSource", "file": "f", "restart.backoff.ms": "1"}
+	for i := 0; i < len(pairs); i += 2 {
+		out[pairs[i]] = pairs[i+1]
+	}
+	return out
+}
+
+// status returns the HTTP status of an error; 0 for nil, -1 if it has none.
+func status(err error) int {
+	var p *problem.Error
+	if errors.As(err, &p) {
+		return p.Status
+	}
+	if err != nil {
+		return -1
+	}
+	return 0
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package validate
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,7 +12,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -19,7 +23,7 @@ const MostKeys = 10_000
 
 // TooManyKeys returns the error for a configuration that exceeds MostKeys.
 func TooManyKeys() error {
-	return badRequest("The connector configuration exceeds the limit of %d settings", MostKeys)
+	return problem.BadRequest("The connector configuration exceeds the limit of %d settings", MostKeys)
 }
 
 // Validator validates connector configurations. It also creates the task, so that it accepts exactly
@@ -29,38 +33,48 @@ type Validator struct {
 	Override OverridePolicy
 	// Providers resolve placeholders. One without a value is an error, or a warning if Elsewhere
 	// is set, which means that the worker runs in another environment.
-	Providers Providers
+	Providers secrets.Providers
 	Elsewhere bool
 	// Settings are the worker settings, which are defaults for those of the connector.
 	Settings runtime.WorkerSettings
 	// Group is group.id, which sinks cannot use as their consumer group; "" disables the check.
 	Group string
-
-	stored map[string]string // the present configuration of the connector
 }
 
 // Validate validates a configuration. Invalid settings are reported in the result; an error means
 // that the request itself is invalid. Neither contains secrets.
 func (o *Validator) Validate(config map[string]string) (*ConfigInfos, error) {
+	return o.ValidateChange(config, nil)
+}
+
+// ValidateChange is Validate for a connector that has a stored configuration, whose masks have been restored as far as
+// possible.
+func (o *Validator) ValidateChange(config, stored map[string]string) (*ConfigInfos, error) {
 	if len(config) > MostKeys {
 		return nil, TooManyKeys()
 	}
 	resolved, err := o.Providers.Resolve(config)
 	if err != nil {
-		return nil, badRequest("%v", err)
+		return nil, problem.BadRequest("%v", err)
 	}
-	missing, unknown := o.Providers.unresolved(config)
+	missing, unknown := o.Providers.Unresolved(config)
 	pending := map[string]bool{}
 	for _, e := range slices.Concat(missing, unknown) {
 		pending[e.Key] = o.Elsewhere
 	}
-	hidden := secretsOf(o.Plugins, config, resolved)
+	masker := secrets.Masker{Plugins: o.Plugins, Providers: o.Providers, Elsewhere: o.Elsewhere}
+	shown, hidden := masker.For(config).Values(config), masker.Redactor(config, resolved)
+	for i, e := range unknown {
+		if !strings.Contains(shown[e.Key], e.Value) { // a secret, or a part of one
+			unknown[i].Value, unknown[i].Rule = connect.Hidden, "unknown config provider; the placeholder is used as a literal value"
+		}
+	}
 	infos, err := o.check(resolved, pending)
 	if err != nil {
-		return nil, hidden.hideInError(err)
+		return nil, hidden.HideInError(err)
 	}
 	for _, e := range missing {
-		if o.Elsewhere || !infos.declares(e.Key) {
+		if o.Elsewhere || !infos.Declares(e.Key) {
 			unknown = append(unknown, e)
 			continue
 		}
@@ -69,15 +83,15 @@ func (o *Validator) Validate(config map[string]string) (*ConfigInfos, error) {
 	for _, e := range unknown {
 		infos.Warnings = append(infos.Warnings, e.Error())
 	}
-	for _, e := range masksLeft(o.Plugins, config, o.stored) {
+	for _, e := range masker.MasksLeft(config, stored) {
 		infos.Add(e.Key, e.Error())
 	}
-	infos.redact(hidden, masksOf(o.Plugins, config), config)
+	infos.redact(hidden, shown, secrets.MaskedKeys(config))
 	return infos, nil
 }
 
-// declares reports whether a setting is declared by a plugin or the framework.
-func (i *ConfigInfos) declares(key string) bool {
+// Declares reports whether a setting is declared by a plugin or the framework.
+func (i *ConfigInfos) Declares(key string) bool {
 	return slices.ContainsFunc(i.Configs, func(c ConfigInfo) bool { return c.Value.Name == key && c.Definition != nil })
 }
 
@@ -116,11 +130,60 @@ func (v *validation) checkGroup(kind connect.PluginKind) {
 	}
 }
 
-// validated validates a configuration with the settings of this worker.
-func (w *Worker) validated(config map[string]string) (*ConfigInfos, error) {
-	o := Validator{Plugins: w.o.Plugins, Override: w.o.Override, Providers: w.o.Providers, Settings: w.o.Settings, Group: w.o.Group}
-	if old, exists := w.config.Connector(config["name"]); exists {
-		o.stored = old.Config
+// redact removes the secrets from a validation result. shown has the values with their masks and placeholders,
+// names the masks of keys.
+func (i *ConfigInfos) redact(s secrets.Redactor, shown, names map[string]string) {
+	i.Name = s.Hide(i.Name)
+	for n := range i.Configs {
+		v := &i.Configs[n].Value
+		text, ok := shown[v.Name]
+		if short, found := shown[strings.TrimSuffix(v.Name, ".ms")]; found && !ok {
+			text, ok = short, true
+		}
+		if ok && v.Value != nil && *v.Value != connect.Hidden {
+			v.Value = &text
+		}
+		for e := range v.Errors {
+			v.Errors[e] = s.Hide(v.Errors[e])
+		}
+		v.Name = cmp.Or(names[v.Name], v.Name)
 	}
-	return o.Validate(config)
+	for n := range i.Warnings {
+		i.Warnings[n] = s.Hide(i.Warnings[n])
+	}
+	for n := range i.Ignored {
+		x := &i.Ignored[n]
+		x.Subject, x.Message = cmp.Or(names[x.Subject], x.Subject), s.Hide(x.Message)
+	}
+}
+
+// Probe calls the plugin's Probe with a configuration whose placeholders are resolved. It may
+// connect to other systems. ok is false if the plugin has no Probe.
+func Probe(ctx context.Context, plugins *connect.Plugins, config map[string]string) (errs connect.ConfigErrors, ok bool) {
+	var look func(context.Context, connect.Config) connect.ConfigErrors
+	var keys *connect.ConfigDef
+	class := config["connector.class"]
+	if p := plugins.Source(class); p != nil {
+		look, keys = p.Probe, p.Config
+	} else if p := plugins.Sink(class); p != nil {
+		look, keys = p.Probe, p.Config
+	}
+	if look == nil {
+		return nil, false
+	}
+	parsed, errs := keys.Parse(config)
+	if len(errs) > 0 {
+		return errs, true
+	}
+	return look(ctx, parsed), true
+}
+
+// SameConnector reports whether the plugin in the request path is the class of the configuration.
+func SameConnector(plugins *connect.Plugins, class, plugin string) bool {
+	_, a := FindConnector(plugins, class)
+	_, b := FindConnector(plugins, plugin)
+	if a == nil || b == nil {
+		return a == b && strings.HasSuffix(class, plugin)
+	}
+	return a == b
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package secrets
 
 import (
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,7 +62,19 @@ func NewProviders(names []string, props map[string]string, parse func(string) (m
 	return out, errs
 }
 
-func allowedPaths(params map[string]string) []string { return list(params["allowed.paths"]) }
+func allowedPaths(params map[string]string) []string {
+	return list(params["allowed.paths"], math.MaxInt)
+}
+
+// list returns the first elements of a list.
+func list(text string, most int) (out []string) {
+	for s := range strings.SplitSeq(text, ",") {
+		if s = strings.TrimSpace(s); s != "" && len(out) < most {
+			out = append(out, s)
+		}
+	}
+	return out
+}
 
 // within reports whether a path is in one of the allowed directories; without any, all are allowed.
 func within(path string, allowed []string) bool {
@@ -124,7 +137,7 @@ func envProvider(allowed *javaregex.Pattern) Provider {
 func (p Providers) Resolve(props map[string]string) (map[string]string, error) {
 	out := maps.Clone(props)
 	for k, v := range props {
-		resolved, err := p.resolve(v)
+		resolved, err := p.ResolveValue(v)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", k, err)
 		}
@@ -133,7 +146,14 @@ func (p Providers) Resolve(props map[string]string) (map[string]string, error) {
 	return out, nil
 }
 
-func (p Providers) resolve(v string) (string, error) {
+// resolves reports whether a provider has a value for a placeholder.
+func (p Providers) resolves(placeholder string) bool {
+	value, _ := p.ResolveValue(placeholder) // after an error it stays as it is
+	return value != placeholder
+}
+
+// ResolveValue is Resolve for a single value.
+func (p Providers) ResolveValue(v string) (string, error) {
 	if len(p) == 0 || !strings.Contains(v, "${") {
 		return v, nil
 	}
@@ -162,13 +182,13 @@ func (p Providers) Values(props map[string]string) (resolved map[string]string, 
 	if resolved, err = p.Resolve(props); err != nil {
 		return nil, nil, nil, err
 	}
-	missing, unknown = p.unresolved(props)
+	missing, unknown = p.Unresolved(props)
 	return resolved, missing, unknown, nil
 }
 
-// unresolved returns the placeholders that cannot be resolved: missing are those whose provider has
+// Unresolved returns the placeholders that cannot be resolved: missing are those whose provider has
 // no value, unknown those without a provider.
-func (p Providers) unresolved(props map[string]string) (missing, unknown connect.ConfigErrors) {
+func (p Providers) Unresolved(props map[string]string) (missing, unknown connect.ConfigErrors) {
 	for _, k := range connect.Unresolved(props) {
 		for _, parts := range connect.Placeholder.FindAllStringSubmatch(props[k], -1) {
 			e := connect.ConfigError{Key: k, Value: parts[0]}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package validate
 
 import (
 	"slices"
@@ -19,7 +19,7 @@ const (
 // PluginKeys returns the settings of a plugin of any kind; for connectors, those of the framework
 // follow. ok is false for an unknown plugin.
 func PluginKeys(p *connect.Plugins, name string) (keys []connect.ConfigKey, ok bool) {
-	if kind, info := findConnector(p, name); info != nil {
+	if kind, info := FindConnector(p, name); info != nil {
 		framework := slices.Clone(runtime.ConnectorKeys(kind).Keys())
 		versioned(framework, connectorVersion, info.Version)
 		return append(slices.Clone(info.Config.Keys()), framework...), true

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package worker
+package secrets
 
 import (
 	"regexp"
@@ -16,11 +16,16 @@ type span struct{ from, to int }
 // reference replaces each byte of a placeholder while a value is searched: placeholders have separators themselves.
 const reference = "\x00"
 
-func blankPlaceholders(value string) string {
-	if !strings.Contains(value, "${") {
+func (m Masks) blankPlaceholders(value string) string {
+	if m.refers == nil || !strings.Contains(value, "${") {
 		return value
 	}
-	return connect.Placeholder.ReplaceAllStringFunc(value, func(p string) string { return strings.Repeat(reference, len(p)) })
+	return connect.Placeholder.ReplaceAllStringFunc(value, func(p string) string {
+		if !m.refers(p) {
+			return p
+		}
+		return strings.Repeat(reference, len(p))
+	})
 }
 
 // quotedText matches text in single quotes, double quotes or braces, with a group for each.
@@ -55,11 +60,11 @@ var (
 )
 
 // secretParts returns the secrets within a value, in order.
-func secretParts(key, value string) []span {
+func (m Masks) secretParts(key, value string) []span {
 	if !strings.ContainsAny(value, "=:'-") {
 		return nil
 	}
-	text := blankPlaceholders(value)
+	text := m.blankPlaceholders(value)
 	found := secretParameters(text)
 	forms := secretForms
 	if strings.HasPrefix(key, "transforms.") && recordField.MatchString(text) && !addressValue.MatchString(text) {
@@ -118,8 +123,8 @@ var (
 )
 
 // onlyRefers reports whether all that is secret in the value of a secret setting comes from config providers.
-func onlyRefers(key, value string) bool {
-	text := blankPlaceholders(value)
+func (m Masks) onlyRefers(key, value string) bool {
+	text := m.blankPlaceholders(value)
 	return text != value && (references.MatchString(text) || referredJAAS.MatchString(text) ||
 		strings.HasSuffix(oneWord(key), "userinfo") && referredLogin.MatchString(text))
 }
