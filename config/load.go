@@ -145,14 +145,11 @@ func envKey(name string) string {
 
 func checkListeners(c connect.Config) connect.ConfigErrors {
 	var errs connect.ConfigErrors
-	for _, l := range c.List("listeners") {
-		if _, _, err := ListenAddress(l); err != nil {
-			errs = append(errs, connect.ConfigError{Key: "listeners", Value: l, Rule: err.Error()})
-		}
-	}
-	for _, l := range c.List("admin.listeners") {
-		if _, _, err := ListenAddress(l); err != nil {
-			errs = append(errs, connect.ConfigError{Key: "admin.listeners", Value: l, Rule: err.Error()})
+	for _, key := range []string{"listeners", "admin.listeners"} {
+		for _, l := range c.List(key) {
+			if _, _, err := ListenAddress(l); err != nil {
+				errs = append(errs, connect.ConfigError{Key: key, Value: l, Rule: err.Error()})
+			}
 		}
 	}
 	if len(c.List("listeners")) == 0 {

@@ -10,12 +10,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/backup"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/server/datadir"
@@ -25,7 +23,7 @@ import (
 const standardStream = "-"
 
 func newBackup() *cobra.Command {
-	var f runFlags
+	var f settingsFlags
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up the data directory of a worker with the embedded broker",
@@ -35,33 +33,15 @@ func newBackup() *cobra.Command {
 			"write are not part of it.",
 		Args: fileArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			settings, _, err := f.settings()
+			dir, err := f.embeddedDir()
 			if err != nil {
 				return err
 			}
-			if err := checkEmbedded(settings); err != nil {
-				return err
-			}
-			return backUp(cmd.Context(), settings.String(config.DataDir), args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return backUp(cmd.Context(), dir, args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	dataDirFlags(cmd, &f)
 	return cmd
-}
-
-// dataDirFlags adds the flags that select a data directory.
-func dataDirFlags(cmd *cobra.Command, f *runFlags) {
-	cmd.Flags().StringVarP(&f.file, "config", "c", "", "worker settings, a .properties or YAML file")
-	cmd.Flags().StringVar(&f.dataDir, "data-dir", "", "directory of the embedded broker and of local state stores (data.dir)")
-}
-
-// checkEmbedded refuses the settings of a worker on a Kafka cluster. Its data.dir may still have the log of an embedded
-// broker that it has used before.
-func checkEmbedded(s config.Settings) error {
-	if servers := s.List("bootstrap.servers"); len(servers) > 0 {
-		return exit.Invalidf("the worker uses the Kafka cluster at bootstrap.servers=%s: connectors, offsets and state are in its topics, and not in data.dir", strings.Join(servers, ","))
-	}
-	return nil
 }
 
 func fileArgument(cmd *cobra.Command, args []string) error {

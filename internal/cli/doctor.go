@@ -3,11 +3,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +69,7 @@ func newDoctor(plugins server.Plugins) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&ready, "ready", false, "only check whether the worker is ready")
-	client.AddFlag(cmd, &worker, "REST address of the worker")
+	client.AddFlag(cmd, &worker)
 	return cmd
 }
 
@@ -121,4 +124,144 @@ func checkConflicts(ctx context.Context, w io.Writer, plugins server.Plugins, ur
 		return true
 	}
 	return printConflicts(w, path, infos.Conflicts)
+}
+
+// checkWorker prints the problems that a running worker reports: failed and idle connectors and
+// tasks, and all warnings. It returns an error if anything has failed, or if the worker is not
+// available.
+func checkWorker(ctx context.Context, w io.Writer, url string) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	c := client.New(url)
+	health, err := currentHealth(ctx, c)
+	if err != nil {
+		return err
+	}
+	var names []string
+	var all map[string]struct {
+		Status worker.Status `json:"status"`
+	}
+	if err := cmp.Or(c.Get(ctx, "/connectors", &names), c.Get(ctx, "/connectors?expand=status", &all)); err != nil {
+		return err
+	}
+	d := diagnosis{w: w}
+	if !health.ready {
+		d.failed("worker", health.Message)
+	}
+	d.warnings("worker", health.Warnings)
+	for _, name := range names {
+		if c, found := all[name]; found {
+			d.connector(c.Status)
+		} else {
+			d.idle("connector "+name+" has no status", "No worker is running it, unless it has just been created or deleted.")
+		}
+	}
+	d.printf("%s: connectors: %d, errors: %d, warnings: %d\n", c, len(names), d.errors, d.warned)
+	if d.err != nil {
+		return fmt.Errorf("write report: %w", d.err)
+	}
+	if d.errors > 0 {
+		return exit.Environmentf("errors: %d", d.errors)
+	}
+	return nil
+}
+
+// checkReady returns an error unless the worker is ready.
+func checkReady(ctx context.Context, w io.Writer, url string) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	c := client.New(url)
+	health, err := getHealth(ctx, c)
+	if err != nil {
+		return err
+	}
+	if !health.ready {
+		return exit.Environmentf("%s is not ready: %s", c, health.Message)
+	}
+	_, err = fmt.Fprintf(w, "%s: %s\n", c, health.Message)
+	return err
+}
+
+// health is the response of GET /health.
+type health struct {
+	Message  string            `json:"message"`
+	Warnings []connect.Warning `json:"connectd_warnings"`
+	ready    bool
+}
+
+// currentHealth is getHealth with the warnings about leftovers up to date, as far as Kafka and the databases answer.
+func currentHealth(ctx context.Context, c *client.Client) (health, error) {
+	if h, err := getHealth(ctx, c); err != nil || !h.ready {
+		return h, err
+	}
+	limited, cancel := context.WithTimeout(ctx, checkTimeout/2)
+	defer cancel()
+	_ = c.Get(limited, "/connectd/v1/leftovers", nil) // Kafka Connect does not have it
+	return getHealth(ctx, c)
+}
+
+func getHealth(ctx context.Context, c *client.Client) (health, error) {
+	status, body, err := c.Answer(ctx, "/health")
+	if err != nil {
+		return health{}, err
+	}
+	h := health{ready: status == http.StatusOK}
+	if err := json.Unmarshal(body, &h); err != nil {
+		return health{}, exit.Environmentf("%s/health returned status %d and is not a connectd worker: %w", c, status, err)
+	}
+	return h, nil
+}
+
+// diagnosis prints findings and counts them.
+type diagnosis struct {
+	w              io.Writer
+	errors, warned int
+	err            error // the first write error
+}
+
+func (d *diagnosis) printf(format string, args ...any) {
+	if d.err == nil {
+		_, d.err = fmt.Fprintf(d.w, format, args...)
+	}
+}
+
+func (d *diagnosis) failed(what, why string) {
+	d.errors++
+	why, _, _ = strings.Cut(strings.TrimSpace(why), "\n")
+	d.printf("error: %s\n  %s\n", what, why)
+}
+
+// idle reports something that does no work but has not failed.
+func (d *diagnosis) idle(what, why string) {
+	d.warned++
+	d.printf("warning: %s\n  %s\n", what, why)
+}
+
+func (d *diagnosis) warnings(what string, all []connect.Warning) {
+	for _, x := range all {
+		d.warned++
+		d.printf("warning: %s: %s\n  %s\n  since %s, count: %d (%s)\n", what, x.Subject, x.Message, time.UnixMilli(x.Since).UTC().Format(time.RFC3339), x.Count, x.Kind)
+	}
+}
+
+func (d *diagnosis) connector(s worker.Status) {
+	switch s.Connector.State {
+	case "FAILED":
+		d.failed("connector "+s.Name+" is FAILED", s.Connector.Trace)
+	case "UNASSIGNED":
+		d.idle("connector "+s.Name+" is UNASSIGNED", "No worker is running it. Its last worker, "+s.Connector.WorkerID+", has stopped: start it again, or restart this one.")
+	}
+	d.warnings("connector "+s.Name, s.Connector.Warnings)
+	for _, t := range s.Tasks {
+		name := fmt.Sprintf("%s, task %d", s.Name, t.ID)
+		switch t.State {
+		case "FAILED":
+			d.failed(name+" is FAILED", t.Trace)
+		case "UNASSIGNED", "RESTARTING":
+			if s.Connector.State == "RUNNING" {
+				d.idle(name+" is "+t.State, "It is not processing records yet. The warnings say what it is waiting for.")
+			}
+		}
+		d.warnings(name, t.Warnings)
+	}
 }

@@ -26,7 +26,7 @@ import (
 
 // migrateFlags are the flags of "migrate".
 type migrateFlags struct {
-	from, to    runFlags
+	from, to    settingsFlags
 	bootstrap   string
 	topics      string
 	replication int16

@@ -60,7 +60,7 @@ func quickstart(ctx context.Context, plugins server.Plugins, dir string, out io.
 		return exit.Invalidf("%s has files that are not those of the example: set --dir to a new directory", dir)
 	}
 	// Settings that are meant for a real worker must not lead the sample records to a real cluster.
-	f := runFlags{isolated: true, dataDir: filepath.Join(dir, "data"), set: []string{config.LogLevel + "=WARN"}}
+	f := settingsFlags{isolated: true, dataDir: filepath.Join(dir, "data"), set: []string{config.LogLevel + "=WARN"}}
 	settings, _, err := f.settings()
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func quickstart(ctx context.Context, plugins server.Plugins, dir string, out io.
 		return err
 	}
 	o := server.Options{Plugins: plugins, Settings: settings, Unknown: unknown, Out: io.Discard, NoAudit: true}
-	return server.Run(ctx, o, func(ctx context.Context, d *server.Server) error {
+	return server.Run(ctx, o, func(ctx context.Context, d *server.Daemon) error {
 		if err := d.Worker().Write(ctx, quickstartInput, browse.NewRecords{Create: true}); err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func freeListener(listener string) string {
 
 // tour writes sample payments, and prints each result with something to try next.
 type tour struct {
-	d         *server.Server
+	d         *server.Daemon
 	out       io.Writer
 	name, dir string
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func newRepair() *cobra.Command {
-	var f runFlags
+	var f settingsFlags
 	cmd := &cobra.Command{
 		Use:   "repair",
 		Short: "Repair the log of the embedded broker",

@@ -9,13 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/server/datadir"
 )
 
 func newRestore() *cobra.Command {
-	var f runFlags
+	var f settingsFlags
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore a data directory from a backup",
@@ -24,11 +23,8 @@ func newRestore() *cobra.Command {
 			"embedded broker is gone with it. Restart applications that use the embedded broker.",
 		Args: fileArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			settings, _, err := f.settings()
+			dir, err := f.embeddedDir()
 			if err != nil {
-				return err
-			}
-			if err := checkEmbedded(settings); err != nil {
 				return err
 			}
 			in := cmd.InOrStdin()
@@ -40,7 +36,6 @@ func newRestore() *cobra.Command {
 				defer file.Close()
 				in = file
 			}
-			dir := settings.String(config.DataDir)
 			info, err := datadir.Restore(dir, in, args[0])
 			if err == nil {
 				fmt.Fprintf(cmd.OutOrStdout(), "restored %s as of %s, cluster id %s\n", dir, info.Created.Format(time.RFC3339), info.ClusterID)

@@ -46,7 +46,7 @@ func New(plugins server.Plugins) *cobra.Command {
 	}
 	add("run", "Run a worker and develop connectors:",
 		newRun(plugins), newQuickstart(plugins), newValidate(plugins), newExplain(plugins), newTest(plugins), newBackup(), newRestore(), newMigrate(plugins), newRepair(), newPlugins(plugins), newNew())
-	add("operate", "Operate a running worker:", append(operate.Commands(plugins.Offline), operate.State(), newDoctor(plugins))...)
+	add("operate", "Operate a running worker:", append(operate.Commands(plugins.Offline), newDoctor(plugins))...)
 	root.AddCommand(newVersion())
 	return root
 }

@@ -5,27 +5,13 @@ package cli
 import (
 	"context"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/server"
 )
-
-// runFlags are the flags of "run".
-type runFlags struct {
-	file    string
-	dataDir string
-	strict  bool
-	set     []string
-	dryRun  int
-	output  string
-	// isolated means that settings in the environment are ignored.
-	isolated bool
-}
 
 func newRun(plugins server.Plugins) *cobra.Command {
 	var f runFlags
@@ -38,11 +24,10 @@ func newRun(plugins server.Plugins) *cobra.Command {
 			if cmd.Flags().Changed("dry-run") {
 				return dryRun(cmd.Context(), cmd.OutOrStdout(), plugins, f, files)
 			}
-			return run(cmd.Context(), plugins, f, files)
+			return run(cmd.Context(), plugins, f.settingsFlags, files)
 		},
 	}
-	cmd.Flags().StringVarP(&f.file, "config", "c", "", "worker settings, a .properties or YAML file")
-	cmd.Flags().StringVar(&f.dataDir, "data-dir", "", "directory of the embedded broker and of local state stores (data.dir)")
+	dataDirFlags(cmd, &f.settingsFlags)
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unknown worker settings as errors")
 	cmd.Flags().StringArrayVar(&f.set, "set", nil, "worker setting as key=value; can be repeated")
 	cmd.Flags().IntVar(&f.dryRun, "dry-run", 0, "show what the transforms of a connector do to its first N records, and write nothing")
@@ -50,28 +35,8 @@ func newRun(plugins server.Plugins) *cobra.Command {
 	return cmd
 }
 
-// settings loads the worker settings. The error lists all invalid ones.
-func (f runFlags) settings() (config.Settings, connect.ConfigErrors, error) {
-	flags := map[string]string{}
-	if f.dataDir != "" {
-		flags[config.DataDir] = f.dataDir
-	}
-	for _, kv := range f.set {
-		k, v, ok := strings.Cut(kv, "=")
-		if !ok {
-			return config.Settings{}, nil, exit.Invalidf("--set %s: must be of the form key=value", kv)
-		}
-		flags[k] = v
-	}
-	env := os.Environ()
-	if f.isolated {
-		env = nil
-	}
-	return server.LoadSettings(config.Sources{File: f.file, Env: env, Flags: flags, Strict: f.strict})
-}
-
 // run starts the daemon, applies the connector files and blocks until it stops.
-func run(ctx context.Context, plugins server.Plugins, f runFlags, files []string) error {
+func run(ctx context.Context, plugins server.Plugins, f settingsFlags, files []string) error {
 	settings, unknown, err := f.settings()
 	if err != nil {
 		return err
@@ -81,7 +46,7 @@ func run(ctx context.Context, plugins server.Plugins, f runFlags, files []string
 		return err
 	}
 	return server.Run(ctx, server.Options{Plugins: plugins, Settings: settings, Unknown: unknown, Out: os.Stderr},
-		func(ctx context.Context, d *server.Server) error { return d.Apply(ctx, connectors) })
+		func(ctx context.Context, d *server.Daemon) error { return d.Apply(ctx, connectors) })
 }
 
 func readConnectors(files []string) ([]config.ConnectorFile, error) {

@@ -16,7 +16,7 @@ import (
 )
 
 func newValidate(plugins server.Plugins) *cobra.Command {
-	var f runFlags
+	var f settingsFlags
 	cmd := &cobra.Command{
 		Use:   "validate FILE…",
 		Short: "Validate connector files offline",
@@ -37,7 +37,7 @@ func newValidate(plugins server.Plugins) *cobra.Command {
 	return cmd
 }
 
-func validateAll(w io.Writer, plugins server.Plugins, f runFlags, files []string) error {
+func validateAll(w io.Writer, plugins server.Plugins, f settingsFlags, files []string) error {
 	check, err := server.DefaultValidator(plugins)
 	if f.file != "" {
 		check, err = validateWorker(w, plugins, f)
@@ -77,7 +77,7 @@ func printConflicts(w io.Writer, path string, all []validate.Conflict) (accepted
 }
 
 // validateWorker prints the warnings about worker settings, and returns the validation of a worker that has them.
-func validateWorker(w io.Writer, plugins server.Plugins, f runFlags) (*validate.Validator, error) {
+func validateWorker(w io.Writer, plugins server.Plugins, f settingsFlags) (*validate.Validator, error) {
 	settings, unknown, err := f.settings()
 	if err != nil {
 		return nil, err

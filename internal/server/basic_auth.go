@@ -79,7 +79,7 @@ func check(passwords map[string]string) func(user, password string) bool {
 
 // roles reads the rights of the users of the REST API; nil if everybody can do everything. passwords says that users have
 // passwords.
-func (d *Server) roles(passwords bool) (*rest.Roles, error) {
+func (d *Daemon) roles(passwords bool) (*rest.Roles, error) {
 	path := d.settings.String(config.RolesFile)
 	if path == "" {
 		return nil, nil

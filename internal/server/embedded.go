@@ -24,7 +24,7 @@ import (
 var brokerProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 // startBroker starts the embedded broker.
-func (d *Server) startBroker(ctx context.Context) error {
+func (d *Daemon) startBroker(ctx context.Context) error {
 	o, err := brokerOptions(d.settings)
 	if err != nil {
 		return exit.Invalidf("%w", err)
@@ -77,7 +77,7 @@ func brokerOptions(s config.Settings) (broker.Options, error) {
 }
 
 // warnOpen adds a warning if everybody who reaches a listener can do what it says.
-func (d *Server) warnOpen(key, address, power, remedy string) {
+func (d *Daemon) warnOpen(key, address, power, remedy string) {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err == nil && ip != nil && !ip.IsLoopback() {
 		d.warnings.Add("listener_without_authentication", key, fmt.Sprintf("Everybody who can reach %s can %s: %s, or listen on 127.0.0.1.", address, power, remedy), 1)

@@ -32,7 +32,7 @@ func TestSecureBrokerAndRegistry(t *testing.T) {
 	dir := t.TempDir()
 	input := filepath.Join(dir, "in.txt")
 	testkit.Must(t, os.WriteFile(input, []byte("hello\n"), 0o600))
-	d := &Server{
+	d := &Daemon{
 		settings: load(t, map[string]string{
 			config.DataDir: dir, "listeners": "http://127.0.0.1:0", config.BrokerListener: "SASL_SSL://127.0.0.1:0", config.RegistryListener: "https://127.0.0.1:0",
 			config.PasswordFile: write(t, "users", "alice=secret"), "embedded.ssl.keystore.location": stores + "key.p12", "embedded.ssl.keystore.password": "store-pw",
@@ -113,7 +113,7 @@ func TestOpenBrokerIsReported(t *testing.T) {
 		dir, err := datadir.Open(t.TempDir())
 		testkit.Must(t, err)
 		defer dir.Close()
-		d := &Server{settings: load(t, map[string]string{config.BrokerListener: listener}), dir: dir, log: log, warnings: connect.NewWarnings(log)}
+		d := &Daemon{settings: load(t, map[string]string{config.BrokerListener: listener}), dir: dir, log: log, warnings: connect.NewWarnings(log)}
 		testkit.Must(t, d.startBroker(t.Context()))
 		if got := d.warnings.List(); len(got) != want || want > 0 && !strings.Contains(got[0].Message, "can read and write all topics: use SASL_SSL") {
 			t.Errorf("%s: the warnings are %v, want %d", listener, got, want)
@@ -146,7 +146,7 @@ func TestOpenListenersAreReported(t *testing.T) {
 				settings[key] = value
 			}
 		}
-		d := &Server{settings: load(t, settings), warnings: connect.NewWarnings(slog.New(slog.DiscardHandler))}
+		d := &Daemon{settings: load(t, settings), warnings: connect.NewWarnings(slog.New(slog.DiscardHandler))}
 		testkit.Must(t, d.listen())
 		d.warnOpenListeners(c.limited)
 		testkit.Must(t, d.stop())

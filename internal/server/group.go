@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"os"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ var converterSettings = []string{
 }
 
 // membership returns how the worker joins its group.
-func (d *Server) membership(plugins *connect.Plugins) (worker.Membership, error) {
+func (d *Daemon) membership(plugins *connect.Plugins) (worker.Membership, error) {
 	s := d.settings
 	instance, err := d.dir.Instance()
 	m := worker.Membership{
@@ -39,7 +40,7 @@ func (d *Server) membership(plugins *connect.Plugins) (worker.Membership, error)
 }
 
 // requiredSettings returns what has to be the same on all workers of a group, apart from the internal topics.
-func (d *Server) requiredSettings() map[string]string {
+func (d *Daemon) requiredSettings() map[string]string {
 	// A worker without transactions fences nobody. The setting alone does not decide that, and can change one worker at a time.
 	const transactions = "the use of transactions (" + transactionSetting + ")"
 	out := map[string]string{transactions: "on"}
@@ -76,4 +77,17 @@ func expectedSettings(s config.Settings, plugins *connect.Plugins) map[string]st
 	slices.Sort(classes)
 	out["the output of `connectd plugins`"] = fmt.Sprintf("%d plugins with the checksum %08x", len(classes), crc32.ChecksumIEEE([]byte(strings.Join(classes, ","))))
 	return out
+}
+
+// machine identifies the machine or container: workers with the same one reach each other on loopback addresses.
+func machine() string {
+	name, err := os.Hostname()
+	if err != nil {
+		return ""
+	}
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return name
+	}
+	return name + " " + strings.TrimSpace(string(boot))
 }

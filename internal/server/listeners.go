@@ -26,7 +26,7 @@ type restListener struct {
 
 // listen opens all listeners before anything else starts, so that a second daemon with the
 // same settings fails immediately.
-func (d *Server) listen() error {
+func (d *Daemon) listen() error {
 	part := rest.Whole
 	if d.settings.Has("admin.listeners") {
 		part = rest.WithoutAdmin
@@ -43,7 +43,7 @@ func (d *Server) listen() error {
 }
 
 // openListeners listens on the addresses of a setting.
-func (d *Server) openListeners(key string, part rest.Part) error {
+func (d *Daemon) openListeners(key string, part rest.Part) error {
 	for _, listener := range d.settings.List(key) {
 		address, secure, err := config.ListenAddress(listener)
 		if err != nil {
@@ -73,7 +73,7 @@ func (d *Server) openListeners(key string, part rest.Part) error {
 
 // warnOpenListeners adds a warning for each listener of the REST API and the embedded registry that everybody can use.
 // limited says that users of the REST API have passwords or limited rights.
-func (d *Server) warnOpenListeners(limited bool) {
+func (d *Daemon) warnOpenListeners(limited bool) {
 	for _, l := range d.listeners {
 		if !limited && l.certificates != tls.RequireAndVerifyClientCert {
 			key, power := "listeners", "change every connector, and read and write all topics and files"

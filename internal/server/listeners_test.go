@@ -45,7 +45,7 @@ func write(t *testing.T, name, text string) string {
 func TestSecureListener(t *testing.T) {
 	passwords := write(t, "passwords", "me=secret\n")
 	jaas := write(t, "jaas.conf", "KafkaClient { a.B required; };\n// KafkaConnect { x.Y required; };\nKafkaConnect {\n  "+fileLoginModule+" required\n  file=\""+passwords+"\";\n};\n")
-	d := &Server{settings: load(t, map[string]string{
+	d := &Daemon{settings: load(t, map[string]string{
 		"listeners": "https://127.0.0.1:0", "rest.extension.classes": config.BasicAuthExtension, "ssl.keystore.location": "of the clients",
 		"listeners.https.ssl.keystore.location": stores + "key.p12", "listeners.https.ssl.keystore.password": "store-pw",
 		"listeners.https.ssl.truststore.location": stores + "trust.jks", "listeners.https.ssl.client.auth": "required",
@@ -101,7 +101,7 @@ func TestRolesOfClientCertificates(t *testing.T) {
 		"listeners.https.ssl.keystore.location": stores + "key.p12", "listeners.https.ssl.keystore.password": "store-pw",
 		"listeners.https.ssl.truststore.location": stores + "trust.jks", "listeners.https.ssl.client.auth": "required",
 	}
-	d := &Server{settings: load(t, settings)}
+	d := &Daemon{settings: load(t, settings)}
 	testkit.Must(t, d.openListeners("listeners", rest.Whole))
 	roles, err := d.roles(false)
 	testkit.Must(t, err)
@@ -133,7 +133,7 @@ func TestRolesNeedUsers(t *testing.T) {
 	for want, file := range map[string]string{
 		"all users would be anonymous": write(t, "roles", "me read *"), "read the roles": "none", "line 1: unknown right": write(t, "roles", "me reads *"),
 	} {
-		d := &Server{settings: load(t, map[string]string{config.RolesFile: file})}
+		d := &Daemon{settings: load(t, map[string]string{config.RolesFile: file})}
 		if _, err := d.roles(want != "all users would be anonymous"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %s", err, want)
 		}
@@ -150,7 +150,7 @@ func TestAdminListeners(t *testing.T) {
 		if admin == "-" {
 			delete(settings, "admin.listeners")
 		}
-		d := &Server{settings: load(t, settings)}
+		d := &Daemon{settings: load(t, settings)}
 		testkit.Must(t, d.listen())
 		var got []string
 		for _, l := range d.listeners {
@@ -169,7 +169,7 @@ func TestListenersWithoutKeystore(t *testing.T) {
 		"listeners.https.ssl.keystore.location: cannot be read: the password is wrong": {"listeners.https.ssl.keystore.location": stores + "key.p12", "listeners.https.ssl.keystore.password": "x"},
 	} {
 		settings["listeners"] = "https://127.0.0.1:0"
-		d := &Server{settings: load(t, settings)}
+		d := &Daemon{settings: load(t, settings)}
 		err := d.openListeners("listeners", rest.Whole)
 		for _, l := range d.listeners {
 			_ = l.Close()
@@ -240,7 +240,7 @@ func TestWorkersWithTLS(t *testing.T) {
 	}
 	var urls []string
 	serve := func(settings map[string]string, h rest.Herder) {
-		d := &Server{settings: load(t, settings)}
+		d := &Daemon{settings: load(t, settings)}
 		testkit.Must(t, d.openListeners("listeners", rest.Whole))
 		server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &rest.Levels{}, Peers: d.peers})
 		server.SetHerder(h)

@@ -19,10 +19,9 @@ import (
 
 // DryRunTask returns the options of a task that uses the same services as those of a worker.
 func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (runtime.TaskOptions, error) {
-	d := &Server{settings: settings, log: log}
-	var err error
-	if d.login, err = jaasLogin(d.settings.ClientProps(""), os.Getenv("KAFKA_OPTS")); err != nil {
-		return runtime.TaskOptions{}, exit.Invalidf("sasl.jaas.config: %w", err)
+	d := &Daemon{settings: settings, log: log}
+	if err := d.readLogin(); err != nil {
+		return runtime.TaskOptions{}, err
 	}
 	d.schemas = configuredRegistry(settings)
 	var running process.Announcement
@@ -52,7 +51,7 @@ func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFil
 // accept. Placeholders that cannot be resolved are warnings, since only the worker may have their values.
 func NewValidator(plugins Plugins, s config.Settings) (*validate.Validator, error) {
 	providers, errs := secrets.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
-	d := Server{settings: s}
+	d := Daemon{settings: s}
 	return &validate.Validator{
 		Plugins: plugins.Offline(), Override: validate.OverridePolicy{Name: "All"},
 		Providers: providers, Elsewhere: true, Settings: d.runtimeSettings(),
@@ -78,7 +77,7 @@ func OfflineTask(plugins Plugins, path string) (runtime.TaskOptions, error) {
 	if err != nil {
 		return runtime.TaskOptions{}, err
 	}
-	d := Server{settings: s}
+	d := Daemon{settings: s}
 	return runtime.TaskOptions{
 		Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Offline: true,
 	}, nil

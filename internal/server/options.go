@@ -23,7 +23,7 @@ import (
 )
 
 // workerOptions converts the settings to the options of the worker.
-func (d *Server) workerOptions(plugins *connect.Plugins) (worker.Options, error) {
+func (d *Daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error) {
 	s := d.settings
 	providers, errs := secrets.NewProviders(s.List("config.providers"), s.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
@@ -54,7 +54,7 @@ func (d *Server) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 
 // topicOptions returns the options of an internal topic. The embedded broker is a single node, so its topics
 // have one replica.
-func (d *Server) topicOptions(prefix string, partitions int32) topics.Options {
+func (d *Daemon) topicOptions(prefix string, partitions int32) topics.Options {
 	s := d.settings
 	configs := s.WithPrefix(prefix)
 	for _, own := range []string{"topic", "partitions", "replication.factor", "file.filename"} {
@@ -67,7 +67,7 @@ func (d *Server) topicOptions(prefix string, partitions int32) topics.Options {
 	return topics.Options{Cluster: d.cluster, Topic: s.String(prefix + "topic"), Partitions: partitions, Replication: replication, Configs: configs, Log: d.log, Warnings: d.warnings}
 }
 
-func (d *Server) runtimeSettings() runtime.WorkerSettings {
+func (d *Daemon) runtimeSettings() runtime.WorkerSettings {
 	s := d.settings
 	converters := map[string]string{}
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
@@ -102,7 +102,7 @@ func (d *Server) runtimeSettings() runtime.WorkerSettings {
 }
 
 // workerID returns the worker_id in status responses: the advertised address of the REST API.
-func (d *Server) workerID() string {
+func (d *Daemon) workerID() string {
 	address := d.advertised().Addr().String()
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -137,24 +137,11 @@ func checkAlgorithms(s config.Settings) error {
 }
 
 // advertised returns the listener that other workers use: the first one of the protocol rest.advertised.listener.
-func (d *Server) advertised() restListener {
+func (d *Daemon) advertised() restListener {
 	for _, l := range d.listeners {
 		if protocol := d.settings.String("rest.advertised.listener"); l.part != rest.Admin && (protocol == "" || strings.EqualFold(l.scheme, protocol+"://")) {
 			return l
 		}
 	}
 	return d.listeners[0]
-}
-
-// machine identifies the machine or container: workers with the same one reach each other on loopback addresses.
-func machine() string {
-	name, err := os.Hostname()
-	if err != nil {
-		return ""
-	}
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return name
-	}
-	return name + " " + strings.TrimSpace(string(boot))
 }

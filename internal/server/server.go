@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"os"
 	"os/signal"
 	"strings"
@@ -42,9 +41,9 @@ const (
 	StopTimeout = 60 * time.Second
 )
 
-// Server is everything that runs in the process. start creates its parts in the order of the
+// Daemon is everything that runs in the process. start creates its parts in the order of the
 // fields, stop shuts them down in reverse order.
-type Server struct {
+type Daemon struct {
 	plugins  Plugins
 	settings config.Settings
 	log      *slog.Logger
@@ -88,7 +87,7 @@ type Options struct {
 
 // Run runs the daemon until ctx ends, a signal arrives or it fails. It calls started when the worker is ready for
 // connectors.
-func Run(ctx context.Context, o Options, started func(context.Context, *Server) error) error {
+func Run(ctx context.Context, o Options, started func(context.Context, *Daemon) error) error {
 	tuneGC()
 	settings, levels := o.Settings, &rest.Levels{}
 	if o.NoAudit {
@@ -98,7 +97,7 @@ func Run(ctx context.Context, o Options, started func(context.Context, *Server) 
 	log := slog.New(levels.Handler(NewLogger(os.Stderr, settings.String(config.LogFormat), rest.Everything).Handler()))
 	ctx, stop := SignalContext(ctx, log)
 	defer stop()
-	d := &Server{plugins: o.Plugins, settings: settings, log: log, levels: levels, out: o.Out, warnings: connect.NewWarnings(log)}
+	d := &Daemon{plugins: o.Plugins, settings: settings, log: log, levels: levels, out: o.Out, warnings: connect.NewWarnings(log)}
 	for _, e := range o.Unknown {
 		d.warnings.Add("setting_ignored", e.Key, e.Error(), 1)
 	}
@@ -120,12 +119,12 @@ func Run(ctx context.Context, o Options, started func(context.Context, *Server) 
 }
 
 // URL returns the address of the REST API.
-func (d *Server) URL() string { return d.listeners[0].scheme + d.listeners[0].Addr().String() }
+func (d *Daemon) URL() string { return d.listeners[0].scheme + d.listeners[0].Addr().String() }
 
 // Worker returns the worker.
-func (d *Server) Worker() *worker.Worker { return d.worker }
+func (d *Daemon) Worker() *worker.Worker { return d.worker }
 
-func (d *Server) start(ctx context.Context) error {
+func (d *Daemon) start(ctx context.Context) error {
 	var err error
 	if d.dir, err = datadir.Open(d.settings.String(config.DataDir)); err != nil {
 		return err
@@ -144,8 +143,8 @@ func (d *Server) start(ctx context.Context) error {
 	if err := useKerberosConfig(os.Getenv("KAFKA_OPTS")); err != nil {
 		return exit.Invalidf("KAFKA_OPTS: %w", err)
 	}
-	if d.login, err = jaasLogin(d.settings.ClientProps(""), os.Getenv("KAFKA_OPTS")); err != nil {
-		return exit.Invalidf("sasl.jaas.config: %w", err)
+	if err := d.readLogin(); err != nil {
+		return err
 	}
 	access, err := basicAuth(d.settings, os.Getenv("KAFKA_OPTS"))
 	if err != nil {
@@ -186,34 +185,7 @@ func (d *Server) start(ctx context.Context) error {
 	return nil
 }
 
-// connect connects to the cluster, after starting the embedded broker if bootstrap.servers is not set.
-func (d *Server) connect(ctx context.Context) error {
-	if d.embedded() {
-		if err := d.startBroker(ctx); err != nil {
-			return err
-		}
-	}
-	props := d.clientProps("")
-	settings, errs := kafka.ParseSettings(props)
-	if len(errs) > 0 {
-		return exit.Invalidf("Kafka client configuration is invalid and contains the following %d error(s):\n%w", len(errs), errs)
-	}
-	within, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	var err error
-	if d.cluster, d.release, err = d.pool.Get(within, settings); err != nil {
-		return exit.Environmentf("cannot connect to a Kafka broker at bootstrap.servers=%s: %w", props["bootstrap.servers"], err)
-	}
-	id, err := d.cluster.ID(within)
-	if err != nil {
-		return exit.Environmentf("cannot connect to a Kafka broker at bootstrap.servers=%s: %w", props["bootstrap.servers"], err)
-	}
-	d.clusterID = id
-	d.server.SetClusterID(id)
-	return d.checkTransactions(within)
-}
-
-func (d *Server) startRegistry(ctx context.Context) error {
+func (d *Daemon) startRegistry(ctx context.Context) error {
 	within, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	replication := d.settings.Int("config.storage.replication.factor")
@@ -223,21 +195,7 @@ func (d *Server) startRegistry(ctx context.Context) error {
 	return d.schemas.start(within, d.clusterID, server.KafkaOptions{Cluster: d.cluster, Replication: int16(replication), Log: d.log, Warnings: d.warnings})
 }
 
-func (d *Server) embedded() bool { return len(d.settings.List("bootstrap.servers")) == 0 }
-
-// clientProps returns the Kafka client properties of a role (producer, consumer, admin; "" for
-// common ones). Those of the embedded broker replace the worker's own.
-func (d *Server) clientProps(role string) map[string]string {
-	props := d.settings.ClientProps(role)
-	if d.broker != nil {
-		maps.Copy(props, d.broker.InternalProps())
-	} else if d.login != "" && props["sasl.jaas.config"] == "" {
-		props["sasl.jaas.config"] = d.login
-	}
-	return props
-}
-
-func (d *Server) startWorker(ctx context.Context, plugins *connect.Plugins, counters *metrics.Registry) error {
+func (d *Daemon) startWorker(ctx context.Context, plugins *connect.Plugins, counters *metrics.Registry) error {
 	within, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	o, err := d.workerOptions(plugins)
@@ -255,7 +213,7 @@ func (d *Server) startWorker(ctx context.Context, plugins *connect.Plugins, coun
 }
 
 // announce prints the addresses of the daemon, and writes them to connectd.json.
-func (d *Server) announce() error {
+func (d *Daemon) announce() error {
 	url := d.URL()
 	s := process.Announcement{PID: os.Getpid(), REST: url, Kafka: d.clientProps("")["bootstrap.servers"]}
 	lines := []string{fmt.Sprintf("connectd %s, pid %d, data in %s", version.Release(), s.PID, d.dir.Path()), "  REST    " + url, "  page    " + url + ui.Prefix}
@@ -280,7 +238,7 @@ func (d *Server) announce() error {
 }
 
 // Apply creates or updates connectors from files.
-func (d *Server) Apply(ctx context.Context, files []config.ConnectorFile) error {
+func (d *Daemon) Apply(ctx context.Context, files []config.ConnectorFile) error {
 	for _, f := range files {
 		var err error
 		if f.InitialState != "" {
@@ -311,7 +269,7 @@ func targetOf(state string) topics.Target {
 }
 
 // wait blocks until ctx is canceled, and returns nil, or until a part of the daemon fails.
-func (d *Server) wait(ctx context.Context) error {
+func (d *Daemon) wait(ctx context.Context) error {
 	var failed <-chan struct{}
 	if d.broker != nil {
 		failed = d.broker.Failed()
@@ -332,7 +290,7 @@ func (d *Server) wait(ctx context.Context) error {
 }
 
 // stop shuts the parts down gracefully. It can be called after a partial start.
-func (d *Server) stop() error {
+func (d *Daemon) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), StopTimeout)
 	defer cancel()
 	var errs []error

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -205,7 +206,14 @@ func TestExamplesOfCommands(t *testing.T) {
 	harness.WriteFile(t, filepath.Join(c.Dir, "orders.json"), string(file))
 	d.Create("orders", source)
 	d.Create("archive", harness.Config{"connector.class": "FileStreamSink", "topics": "orders", "file": filepath.Join(c.Dir, "archive.txt")})
+	sums := jobs.LineSource(filepath.Join(c.Dir, "orders.txt"), "sums")
+	maps.Copy(sums, harness.Config{
+		"transforms": "sum", "transforms.sum.type": "StatefulMap", "transforms.sum.key": `"ann"`, "transforms.sum.initial": "0", "transforms.sum.next": "state + 1",
+		"transforms.sum.emit": "state",
+	})
+	d.Create("sums", sums)
 	d.WaitCount("orders", 2)
+	d.WaitCount("sums", 2)
 	var walk func(prefix string, all []*cobra.Command)
 	walk = func(prefix string, all []*cobra.Command) {
 		for _, cmd := range all {

@@ -20,6 +20,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/cli/exit"
@@ -289,4 +291,12 @@ func ParseError(text []byte) (*Refusal, bool) {
 	}
 	message, _, _ := strings.Cut(body.Message, "\nYou can also find the above list of errors")
 	return &Refusal{body.Code, message}, true
+}
+
+// AddFlag adds the flag --worker to a command and the commands below it. Help does not show the address in the
+// environment, which can have a password.
+func AddFlag(cmd *cobra.Command, address *string) {
+	flags := cmd.PersistentFlags()
+	flags.StringVar(address, "worker", Address(), "REST address of the worker; "+AddressVariable+" sets the default")
+	flags.Lookup("worker").DefValue = DefaultAddress
 }

@@ -57,9 +57,9 @@ func isTerminal(in io.Reader) bool {
 	return err != nil || !os.SameFile(info, null)
 }
 
-// Guard adds the flag --yes to a command that destroys something, and makes it ask first if it runs on a terminal. Scripts
+// guard adds the flag --yes to a command that destroys something, and makes it ask first if it runs on a terminal. Scripts
 // are not asked.
-func Guard(cmd *cobra.Command, question func(args []string) string) {
+func guard(cmd *cobra.Command, question func(args []string) string) {
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask on a terminal")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

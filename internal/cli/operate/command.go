@@ -4,6 +4,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -67,7 +68,7 @@ func (c command) cobra() *cobra.Command {
 			return c.complete(ctx, start(cmd), args), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
-	client.AddFlag(cmd, &address, "REST address of the worker")
+	client.AddFlag(cmd, &address)
 	if c.prints {
 		cmd.Flags().StringVarP(&format, "output", "o", format, "format: "+strings.Join(formats, ", "))
 		must(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)))
@@ -161,4 +162,13 @@ func firstIsConnector(ctx context.Context, s *session, args []string) []string {
 func (s *session) printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(s.out, format, args...)
 	return err
+}
+
+// each calls do for all names, also after an error.
+func each(names []string, do func(name string) error) error {
+	var errs []error
+	for _, name := range names {
+		errs = append(errs, do(name))
+	}
+	return errors.Join(errs...)
 }

@@ -34,7 +34,7 @@ func newDelete() *cobra.Command {
 		},
 	}.cobra()
 	cmd.Flags().BoolVar(&drop, "drop", false, "also drop what the connectors leave in other systems, such as replication slots")
-	Guard(cmd, func(names []string) string {
+	guard(cmd, func(names []string) string {
 		if drop {
 			return "Delete " + strings.Join(names, ", ") + " and drop the resources in other systems? " + dropEffect
 		}

@@ -5,10 +5,8 @@ package operate
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -134,31 +132,6 @@ func state(s worker.InstanceStatus) string {
 	return s.State + " on " + s.WorkerID
 }
 
-// cpuText returns the share of a processor in percent.
-func cpuText(processors float64) string { return strconv.FormatFloat(100*processors, 'f', 1, 64) + "%" }
-
-// lagText returns the lag in records, or in bytes of WAL; "" if it is unknown.
-func lagText(c *worker.Summary) string {
-	switch {
-	case c.Lag != nil:
-		return strconv.FormatInt(*c.Lag, 10) + " records"
-	case c.LagBytes != nil:
-		return bytesText(*c.LagBytes)
-	}
-	return ""
-}
-
-func bytesText(n int64) string {
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, unit := float64(n)/1024, 0
-	for value >= 1024 && unit < 3 {
-		value, unit = value/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", value, "KMGT"[unit])
-}
-
 // failures says why the connector or its tasks have failed, and what to do.
 func (d *description) failures(out *strings.Builder, name string) {
 	var shown []string
@@ -280,10 +253,4 @@ func (d *description) steps(out *strings.Builder) {
 			fmt.Fprintf(out, "     over %s with %d partitions\n", step.Repartition, step.Partitions)
 		}
 	}
-}
-
-// position is a source offset, or the position of a sink in a partition.
-type position struct {
-	Partition json.RawMessage `json:"partition"`
-	Offset    json.RawMessage `json:"offset"`
 }

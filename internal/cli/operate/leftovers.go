@@ -36,7 +36,7 @@ func newLeftovers() *cobra.Command {
 			return each(names, func(name string) error { return s.dropLeftovers(ctx, name) })
 		},
 	}.cobra()
-	Guard(drop, func(names []string) string {
+	guard(drop, func(names []string) string {
 		return "Drop what was left by " + strings.Join(names, ", ") + "? " + dropEffect
 	})
 	dismiss := command{

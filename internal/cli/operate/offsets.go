@@ -44,10 +44,10 @@ func newOffsets() *cobra.Command {
 			return s.changeOffsets(ctx, http.MethodDelete, args[0], "", nil)
 		},
 	}.cobra()
-	Guard(set, func(args []string) string {
+	guard(set, func(args []string) string {
 		return "Change the offsets of " + args[0] + "? It then skips records or processes them again."
 	})
-	Guard(reset, func(args []string) string {
+	guard(reset, func(args []string) string {
 		return "Reset the offsets and the state of " + args[0] + "? It then processes all records again."
 	})
 	return parent("offsets", "Show, change or reset the offsets of a connector", get, set, reset)
@@ -161,4 +161,10 @@ func writeOffsets(w io.Writer, all []position) error {
 		return writeTable(w, "TOPIC|PARTITION|OFFSET", sinkRows)
 	}
 	return writeTable(w, "PARTITION|OFFSET", rows)
+}
+
+// position is a source offset, or the position of a sink in a partition.
+type position struct {
+	Partition json.RawMessage `json:"partition"`
+	Offset    json.RawMessage `json:"offset"`
 }

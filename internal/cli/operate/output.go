@@ -9,9 +9,12 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // formats are the values of --output.
@@ -65,12 +68,14 @@ func writeTable(w io.Writer, header string, rows [][]string) error {
 	return t.Flush()
 }
 
+const timeLayout = "2006-01-02T15:04:05.000Z"
+
 // timeText returns milliseconds since the epoch as a time; "-" for none.
 func timeText(ms int64) string {
 	if ms <= 0 {
 		return "-"
 	}
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
+	return time.UnixMilli(ms).UTC().Format(timeLayout)
 }
 
 // plainScalar matches strings that YAML reads as the same string without quotes, unless they are a reservedScalar.
@@ -148,4 +153,29 @@ func yamlScalar(token json.Token) string {
 		return text
 	}
 	return string(bytes.TrimSpace(quoted))
+}
+
+// cpuText returns the share of a processor in percent.
+func cpuText(processors float64) string { return strconv.FormatFloat(100*processors, 'f', 1, 64) + "%" }
+
+// lagText returns the lag in records, or in bytes of WAL; "" if it is unknown.
+func lagText(c *worker.Summary) string {
+	switch {
+	case c.Lag != nil:
+		return strconv.FormatInt(*c.Lag, 10) + " records"
+	case c.LagBytes != nil:
+		return bytesText(*c.LagBytes)
+	}
+	return ""
+}
+
+func bytesText(n int64) string {
+	if n < 1024 {
+		return fmt.Sprintf("%d B", n)
+	}
+	value, unit := float64(n)/1024, 0
+	for value >= 1024 && unit < 3 {
+		value, unit = value/1024, unit+1
+	}
+	return fmt.Sprintf("%.1f %ciB", value, "KMGT"[unit])
 }

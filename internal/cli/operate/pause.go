@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,15 +42,6 @@ func newTransition(verb, state, short string) *cobra.Command {
 	}.cobra()
 	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "how long to wait for the new state; 0 does not wait")
 	return cmd
-}
-
-// each calls do for all names, also after an error.
-func each(names []string, do func(name string) error) error {
-	var errs []error
-	for _, name := range names {
-		errs = append(errs, do(name))
-	}
-	return errors.Join(errs...)
 }
 
 func (s *session) transition(ctx context.Context, name, verb, state string, timeout time.Duration) error {
@@ -94,58 +84,4 @@ func missing(s worker.Status, state string) error {
 		}
 	}
 	return nil
-}
-
-func newRestart() *cobra.Command {
-	var onlyFailed bool
-	cmd := command{
-		use: "restart NAME [TASK]", short: "Restart a connector with its tasks, or one task", least: 1, most: 2, complete: firstIsConnector,
-		long:    "Restarts a connector with all of its tasks, what has failed of it, or one task. Tasks resume from their last committed offsets.",
-		example: "  connectd restart orders\n  connectd restart orders --failed-only\n  connectd restart orders 0",
-		run: func(ctx context.Context, s *session, args []string) error {
-			if len(args) == 2 {
-				if onlyFailed {
-					return exit.Invalidf("--failed-only cannot be combined with a task")
-				}
-				return s.restartTask(ctx, args[0], args[1])
-			}
-			return s.restart(ctx, args[0], onlyFailed)
-		},
-	}.cobra()
-	cmd.Flags().BoolVar(&onlyFailed, "failed-only", false, "restart only what has failed")
-	return cmd
-}
-
-func (s *session) restart(ctx context.Context, name string, onlyFailed bool) error {
-	var status worker.Status
-	path := client.Path("connectors", name, "restart") + fmt.Sprintf("?includeTasks=true&onlyFailed=%t", onlyFailed)
-	if err := s.Call(ctx, http.MethodPost, path, nil, &status); err != nil {
-		return s.Suggest(ctx, name, err)
-	}
-	var restarted []string
-	if status.Connector.State == "RESTARTING" {
-		restarted = append(restarted, "the connector")
-	}
-	for _, t := range status.Tasks {
-		if t.State == "RESTARTING" {
-			restarted = append(restarted, fmt.Sprintf("task %d", t.ID))
-		}
-	}
-	switch {
-	case len(restarted) == 0 && onlyFailed:
-		return s.printf("%s: nothing has failed\n", name)
-	case len(restarted) == 0: // Kafka Connect before 3.0 does not report what it restarts
-		return s.printf("%s: restarting\n", name)
-	}
-	return s.printf("%s: restarting %s\n", name, strings.Join(restarted, ", "))
-}
-
-func (s *session) restartTask(ctx context.Context, name, task string) error {
-	if err := s.Call(ctx, http.MethodPost, client.Path("connectors", name, "tasks", task, "restart"), nil, nil); err != nil {
-		if client.Unsupported(err) {
-			return exit.Invalidf("invalid task %q: must be a number, as connectd describe %s shows it", task, name)
-		}
-		return s.Suggest(ctx, name, err)
-	}
-	return s.printf("%s: restarting task %s\n", name, task)
 }

@@ -22,6 +22,13 @@ const dryRunHelp = `With --dry-run N, no worker is started. Instead, the first N
 source, and shown before and after each transform. Nothing is written: no topics, offsets, state, schemas or
 replication slots. Kafka topics are read from bootstrap.servers, or else from the embedded broker of a running worker.`
 
+// runFlags are the flags of "run", with those of a dry run.
+type runFlags struct {
+	settingsFlags
+	dryRun int
+	output string
+}
+
 // dryRun shows what a connector would do to its first records.
 func dryRun(ctx context.Context, out io.Writer, plugins server.Plugins, f runFlags, files []string) error {
 	switch {

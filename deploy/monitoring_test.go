@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package metrics
+package deploy
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -58,19 +59,22 @@ func TestDeploymentFilesNameOurMetrics(t *testing.T) {
 	}
 }
 
+// described matches the name and the labels in the description of a metric.
+var described = regexp.MustCompile(`^Desc\{fqName: "(\w+)".* variableLabels: \{([^}]*)\}\}$`)
+
 var pluginMetric = regexp.MustCompile(`connect\.Metric\{\{?Name: "(\w+)"|^\s*\{Name: "(\w+)", Help:`)
 
 // ownMetrics returns the labels of each metric, also of those that connectors have.
 func ownMetrics(t *testing.T) map[string][]string {
 	known := map[string][]string{}
 	all := make(chan *prometheus.Desc, 200)
-	NewRegistry(nil).Describe(all)
+	metrics.NewRegistry(nil).Describe(all)
 	close(all)
 	for d := range all {
-		m := description.FindStringSubmatch(d.String())
-		known[strings.Trim(m[1], `"`)] = strings.Split(m[3], ",")
+		m := described.FindStringSubmatch(d.String())
+		known[m[1]] = strings.Split(m[2], ",")
 	}
-	testkit.Must(t, filepath.WalkDir("../../../connectors", func(path string, _ fs.DirEntry, err error) error {
+	testkit.Must(t, filepath.WalkDir("../connectors", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -86,7 +90,7 @@ func ownMetrics(t *testing.T) map[string][]string {
 }
 
 func boardQueries(t *testing.T) (queries []string) {
-	text, err := os.ReadFile("../../../deploy/monitoring/grafana.json")
+	text, err := os.ReadFile("monitoring/grafana.json")
 	testkit.Must(t, err)
 	var board struct {
 		Panels []struct {
@@ -103,7 +107,7 @@ func boardQueries(t *testing.T) (queries []string) {
 }
 
 func alertQueries(t *testing.T) (queries []string) {
-	text, err := os.ReadFile("../../../deploy/monitoring/alerts.yaml")
+	text, err := os.ReadFile("monitoring/alerts.yaml")
 	testkit.Must(t, err)
 	var rules struct {
 		Groups []struct {
