@@ -29,7 +29,7 @@ TAGS := browser,clients,cluster,extensions,kerberos,long,referee
 
 # What test-race and test-kafka run. These are fixed lists, so that they do not grow with each new test. test-long runs
 # all tests in both ways.
-RACE_PACKAGES  := ./internal/engine/... ./internal/broker ./internal/broker/group ./internal/kafka ./internal/registry/... \
+RACE_PACKAGES  := ./internal/engine/... ./internal/broker ./internal/broker/group ./internal/kafka/... ./internal/registry/... \
                   ./connectors/file ./connectors/kafka ./connectors/postgrescdc/internal/stream ./internal/process
 RACE_TESTS     := TestCDCOrdersAsAvro TestCDCSignalsByREST TestCommandsOperateAWorker TestWorkersTakeOver \
                   TestJoinAfterRepartition TestInterruptedSnapshot TestInterruptedIncrementalSnapshot TestNobodyPolls

@@ -33,7 +33,8 @@ killing() { CONNECTD_KILLS="$kills" "${go_test[@]}" -tags long "$@"; }
 
 area_core() {
   killing -p 1 "${core[@]}"
-  killing ./connect ./internal/broker/... ./internal/engine/... ./internal/kafka ./internal/format/... ./connectors/kafka
+  killing ./connect ./internal/broker/... ./internal/engine/... ./internal/kafka/... ./internal/recordbatch \
+    ./internal/format/... ./connectors/kafka
 }
 
 area_cdc() {

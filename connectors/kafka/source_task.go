@@ -14,6 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // sourceTask reads the assigned partitions with one fetcher.
@@ -397,7 +398,7 @@ func (s *sourceTask) recover(ctx context.Context, b *connect.Batch, run *kafka.R
 	case errors.Is(run.Err, kafka.ErrUnknownTopic):
 		s.checked = time.Time{}         // makes checkTopics report it
 		s.inputs[index].hasMore = false // nothing waits for records that are lost
-	case errors.As(run.Err, new(*kafka.BatchTooLargeError)):
+	case errors.As(run.Err, new(*recordbatch.BatchTooLargeError)):
 		err = fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err)
 	case !errors.Is(run.Err, kafka.ErrOffsetOutOfRange):
 		err = connect.Retriable(fmt.Errorf("read %s-%d: %w", run.Topic, run.Partition, run.Err))

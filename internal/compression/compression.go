@@ -26,20 +26,24 @@ const (
 	Zstd
 )
 
+// Names are the values of compression.type, by codec.
+var Names = []string{"none", "gzip", "snappy", "lz4", "zstd"}
+
 // MaxSize limits the decompressed size of a batch.
 const MaxSize = 256 << 20
 
-// Errors of Decompress.
+// ErrTooLarge says that records exceed their limit when they are decompressed.
+var ErrTooLarge = errors.New("decompressed batch is too large")
+
 var (
-	ErrTooLarge     = errors.New("decompressed batch is too large")
-	ErrBadSnappy    = errors.New("malformed snappy block or framing")
-	ErrUnknownCodec = errors.New("unknown compression type")
+	errBadSnappy    = errors.New("malformed snappy block or framing")
+	errUnknownCodec = errors.New("unknown compression type")
 )
 
-// XerialMagic starts the framing of snappy blocks that the Java clients write.
-var XerialMagic = []byte("\x82SNAPPY\x00")
+// xerialMagic starts the framing of snappy blocks that the Java clients write.
+var xerialMagic = []byte("\x82SNAPPY\x00")
 
-// The encoder and decoder are expensive to create, start no goroutines when used for whole
+// The decoders are expensive to create, start no goroutines when used for whole
 // blocks, and are safe for concurrent use.
 var (
 	zstdReader = sync.OnceValues(func() (*zstd.Decoder, error) {
@@ -48,9 +52,6 @@ var (
 	// zstdCapped decodes no more than fits the buffer.
 	zstdCapped = sync.OnceValues(func() (*zstd.Decoder, error) {
 		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(MaxSize), zstd.WithDecodeAllCapLimit(true))
-	})
-	zstdWriter = sync.OnceValues(func() (*zstd.Encoder, error) {
-		return zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
 	})
 )
 
@@ -73,7 +74,7 @@ func Decompress(codec int, src []byte, limit int) ([]byte, error) {
 	case Zstd:
 		return decompressZstd(src, limit)
 	}
-	return nil, ErrUnknownCodec
+	return nil, errUnknownCodec
 }
 
 // usualSize is a size that few batches exceed.
@@ -124,17 +125,17 @@ func readBounded(r io.Reader, limit int) ([]byte, error) {
 // decompressSnappy reads a raw snappy block, or the framing of the Java clients: a header of 16
 // bytes, then length-prefixed blocks.
 func decompressSnappy(src []byte, limit int) ([]byte, error) {
-	if len(src) < 16 || !bytes.HasPrefix(src, XerialMagic) {
+	if len(src) < 16 || !bytes.HasPrefix(src, xerialMagic) {
 		return snappyBlock(nil, src, limit)
 	}
 	var out []byte
 	for src = src[16:]; len(src) > 0; {
 		if len(src) < 4 {
-			return nil, ErrBadSnappy
+			return nil, errBadSnappy
 		}
 		n := int64(binary.BigEndian.Uint32(src))
 		if n > int64(len(src)-4) {
-			return nil, ErrBadSnappy
+			return nil, errBadSnappy
 		}
 		var err error
 		if out, err = snappyBlock(out, src[4:4+n], limit); err != nil {
@@ -146,7 +147,7 @@ func decompressSnappy(src []byte, limit int) ([]byte, error) {
 }
 
 func snappyBlock(out, src []byte, limit int) ([]byte, error) {
-	n, err := SnappyLength(src)
+	n, err := snappyLength(src)
 	if err != nil {
 		return nil, err
 	}
@@ -163,40 +164,12 @@ func snappyBlock(out, src []byte, limit int) ([]byte, error) {
 	return append(out, block...), nil
 }
 
-// Compress appends src to dst, compressed with the codec.
-func Compress(codec int, dst, src []byte) ([]byte, error) {
-	buf := bytes.NewBuffer(dst)
-	switch codec {
-	case None:
-		return append(dst, src...), nil
-	case Gzip:
-		return compressStream(buf, gzip.NewWriter(buf), src)
-	case Snappy:
-		return append(dst, s2.EncodeSnappy(nil, src)...), nil
-	case LZ4:
-		return compressStream(buf, lz4.NewWriter(buf), src)
-	case Zstd:
-		w, err := zstdWriter()
-		if err != nil {
-			return nil, err
-		}
-		return w.EncodeAll(src, dst), nil
-	}
-	return nil, ErrUnknownCodec
-}
-
-func compressStream(buf *bytes.Buffer, w io.WriteCloser, src []byte) ([]byte, error) {
-	_, err := w.Write(src)
-	err = errors.Join(err, w.Close())
-	return buf.Bytes(), err
-}
-
-// SnappyLength returns the decompressed length that a block declares. Three bytes can encode at
+// snappyLength returns the decompressed length that a block declares. Three bytes can encode at
 // most 64; a block that declares more is rejected before memory is allocated for it.
-func SnappyLength(block []byte) (int, error) {
+func snappyLength(block []byte) (int, error) {
 	n, err := s2.DecodedLen(block)
 	if err == nil && n/22 > len(block) {
-		err = ErrBadSnappy
+		err = errBadSnappy
 	}
 	return n, err
 }

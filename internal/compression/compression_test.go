@@ -9,6 +9,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/klauspost/compress/s2"
+
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -37,10 +39,38 @@ func FuzzDecompress(f *testing.F) {
 		testkit.Must(f, err)
 		f.Add(codec, b)
 	}
+	f.Add(Snappy, s2.EncodeSnappy(nil, []byte("abcabcabcabcabcabcabc")))
 	f.Fuzz(func(t *testing.T, codec int, b []byte) {
 		defer testkit.Bounded(t, testkit.Small)()
 		if out, err := Decompress(codec, b, 1<<20); err == nil && len(out) > max(1<<20, len(b)) {
 			t.Errorf("%d bytes", len(out))
 		}
 	})
+}
+
+func TestCompressionIsBounded(t *testing.T) {
+	const limit = 1 << 20
+	for codec := Gzip; codec <= Zstd; codec++ {
+		for size, want := range map[int]error{limit: nil, limit + 1: ErrTooLarge} {
+			small, err := Compress(codec, nil, make([]byte, size))
+			testkit.Must(t, err)
+			if got, err := Decompress(codec, small, limit); !errors.Is(err, want) || err == nil && len(got) != size {
+				t.Errorf("codec %d: %d bytes decompress to %d, %v", codec, len(small), len(got), err)
+			}
+		}
+	}
+	if _, err := Decompress(Snappy, append(append(bytes.Clone(xerialMagic), make([]byte, 8)...), 0xff, 0xff, 0xff, 0xff, 1), limit); err == nil {
+		t.Error("a block longer than the input is accepted")
+	}
+	block := s2.EncodeSnappy(nil, []byte("java"))
+	if _, err := Decompress(Snappy, block, 3); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("a block without framing that exceeds the limit: %v", err)
+	}
+	if got, err := Decompress(Snappy, block, 4); err != nil || string(got) != "java" {
+		t.Errorf("a block without framing: %q, %v", got, err)
+	}
+	framed := append(append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0, 0, 0, byte(len(block)))
+	if got, err := Decompress(Snappy, append(framed, block...), limit); err != nil || string(got) != "java" {
+		t.Errorf("framing of the Java clients: %q, %v", got, err)
+	}
 }

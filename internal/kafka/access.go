@@ -4,16 +4,14 @@ package kafka
 
 import (
 	"cmp"
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/IBM/sarama"
+
+	"github.com/connectd/connectd/internal/kafka/security"
 )
 
 // DeniedError says that the client lacks a right on the cluster. Its text has the command that grants it.
@@ -99,51 +97,9 @@ func (c *Cluster) denied(err error, rights ...right) error {
 			r.name = of.Topic
 		}
 		return &DeniedError{
-			Principal: "User:" + c.user(), Operation: r.operation, Resource: r.resource, Name: r.name,
+			Principal: "User:" + security.User(c.conf), Operation: r.operation, Resource: r.resource, Name: r.name,
 			brokers: strings.Join(c.settings.Brokers, ","), secured: !strings.EqualFold(cmp.Or(c.settings.props["security.protocol"], "PLAINTEXT"), "PLAINTEXT"), err: err,
 		}
 	}
 	return err
-}
-
-// user returns the name that the brokers give to this client, unless they have rules of their own for it.
-func (c *Cluster) user() string {
-	switch login := c.conf.Net.SASL; {
-	case login.Enable && login.Mechanism == sarama.SASLTypeGSSAPI:
-		name, _, _ := strings.Cut(login.GSSAPI.Username, "/") // the default of sasl.kerberos.principal.to.local.rules
-		return name
-	case login.Enable && login.Mechanism == sarama.SASLTypeOAuth:
-		return tokenSubject(login.TokenProvider)
-	case login.Enable:
-		return login.User
-	}
-	if c.conf.Net.TLS.Enable && len(c.conf.Net.TLS.Config.Certificates) > 0 {
-		var subject pkix.RDNSequence
-		leaf := c.conf.Net.TLS.Config.Certificates[0].Leaf
-		if _, err := asn1.Unmarshal(leaf.RawSubject, &subject); err == nil {
-			return subject.String()
-		}
-	}
-	return "ANONYMOUS"
-}
-
-// tokenSubject returns the subject of an access token, which brokers use by default.
-func tokenSubject(p sarama.AccessTokenProvider) string {
-	const unknown = "SUBJECT-OF-TOKEN"
-	token, err := p.Token()
-	if err != nil {
-		return unknown
-	}
-	parts := strings.Split(token.Token, ".")
-	if len(parts) != 3 {
-		return unknown
-	}
-	var claims struct {
-		Subject string `json:"sub"`
-	}
-	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Subject == "" {
-		return unknown
-	}
-	return claims.Subject
 }

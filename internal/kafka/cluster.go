@@ -16,6 +16,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // Cluster is a client of one Kafka cluster, shared by all users in the process with equal
@@ -27,19 +28,17 @@ type Cluster struct {
 	conf     *sarama.Config
 	client   sarama.Client
 
-	writers sync.Pool // of *requestWriter
-
 	mu       sync.Mutex
-	produce  map[int32]*requestConn
-	fetch    map[int32]*requestConn // for fetches that do not wait
-	counts   map[string]int32       // partition counts by topic, as last seen
+	produce  map[int32]*wire.Conn
+	fetch    map[int32]*wire.Conn // for fetches that do not wait
+	counts   map[string]int32     // partition counts by topic, as last seen
 	closed   bool
 	adminOne sync.Mutex
 	plain    atomic.Bool // see DisableTransactions
 
 	watch       watch
 	idle        idleWatches
-	connections *connections
+	connections *wire.Dialer
 }
 
 // Open connects to the cluster. It returns an error if no broker responds before ctx ends.
@@ -48,8 +47,8 @@ func Open(ctx context.Context, s Settings) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{settings: s, conf: conf, produce: map[int32]*requestConn{}, counts: map[string]int32{}}
-	c.track()
+	c := &Cluster{settings: s, conf: conf, produce: map[int32]*wire.Conn{}, counts: map[string]int32{}}
+	c.connections = wire.Track(conf)
 	var last error
 	for attempt := 0; ; attempt++ {
 		c.client, last = sarama.NewClient(s.Brokers, conf)
@@ -73,9 +72,9 @@ func (c *Cluster) Close() error {
 		return nil
 	}
 	c.closed = true
-	for _, conns := range []map[int32]*requestConn{c.produce, c.fetch} {
+	for _, conns := range []map[int32]*wire.Conn{c.produce, c.fetch} {
 		for _, b := range conns {
-			b.shutdown()
+			b.Shutdown()
 		}
 	}
 	err := c.client.Close()
@@ -261,17 +260,17 @@ func (c *Cluster) leader(tp TopicPartition, refresh bool) (*sarama.Broker, error
 }
 
 // producerConn returns the shared connection for produce requests to a broker.
-func (c *Cluster) producerConn(leader *sarama.Broker) (*requestConn, error) {
+func (c *Cluster) producerConn(leader *sarama.Broker) (*wire.Conn, error) {
 	return c.sharedConn(&c.produce, leader)
 }
 
 // sharedFetchConn returns the shared connection for fetches from a broker that do not wait for
 // records.
-func (c *Cluster) sharedFetchConn(leader *sarama.Broker) (*requestConn, error) {
+func (c *Cluster) sharedFetchConn(leader *sarama.Broker) (*wire.Conn, error) {
 	return c.sharedConn(&c.fetch, leader)
 }
 
-func (c *Cluster) sharedConn(conns *map[int32]*requestConn, leader *sarama.Broker) (*requestConn, error) {
+func (c *Cluster) sharedConn(conns *map[int32]*wire.Conn, leader *sarama.Broker) (*wire.Conn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -281,24 +280,24 @@ func (c *Cluster) sharedConn(conns *map[int32]*requestConn, leader *sarama.Broke
 	if ok && b.Addr() == leader.Addr() {
 		return b, nil // if the connection has failed, the next request reports it, and it is dropped
 	}
-	b, err := c.newRequestConn(leader.Addr())
+	b, err := wire.Dial(c.conf, leader.Addr())
 	if err != nil {
 		return nil, err
 	}
 	if *conns == nil {
-		*conns = map[int32]*requestConn{}
+		*conns = map[int32]*wire.Conn{}
 	}
 	(*conns)[leader.ID()] = b
 	return b, nil
 }
 
 // dropSharedConn closes a failed connection, so that the next request opens a new one.
-func (c *Cluster) dropSharedConn(b *requestConn) {
-	b.shutdown()
+func (c *Cluster) dropSharedConn(b *wire.Conn) {
+	b.Shutdown()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, conns := range []map[int32]*requestConn{c.produce, c.fetch} {
-		maps.DeleteFunc(conns, func(_ int32, other *requestConn) bool { return other == b })
+	for _, conns := range []map[int32]*wire.Conn{c.produce, c.fetch} {
+		maps.DeleteFunc(conns, func(_ int32, other *wire.Conn) bool { return other == b })
 	}
 }
 

@@ -2,8 +2,8 @@
 
 // Package kafka contains everything that talks to a Kafka cluster, based on the request layer
 // of the sarama client library. Its high-level clients pass every record through channels, at
-// several times the cost. Record batches and Produce requests are encoded here, into reused
-// memory.
+// several times the cost. Package wire sends the requests that carry records, package
+// recordbatch encodes these, and package security logs in.
 //
 // A worker has one Cluster for each set of equal Settings. A task's Producer writes whole
 // record sets in transactions and knows, when Commit returns, that they are committed. A

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // fetchConn is a connection of a fetcher to one broker, with at most one request in flight.
 type fetchConn struct {
-	conn   *requestConn
+	conn   *wire.Conn
 	addr   string
 	busy   bool
 	shared bool // with the other fetchers of the cluster; see Cluster.sharedFetchConn
@@ -32,14 +34,14 @@ func (f *Fetcher) send(leader *sarama.Broker, req map[TopicPartition]int64) erro
 	}
 	r := f.request(req)
 	if last {
-		r.maxWait = min(r.maxWait, shortWait)
+		r.MaxWait = min(r.MaxWait, shortWait)
 	}
 	f.start(leader.ID(), link, req, r)
 	return nil
 }
 
 // start sends a request on a connection without waiting for the response.
-func (f *Fetcher) start(broker int32, link *fetchConn, req map[TopicPartition]int64, r *fetchRequest) {
+func (f *Fetcher) start(broker int32, link *fetchConn, req map[TopicPartition]int64, r *wire.FetchRequest) {
 	link.busy = true
 	for tp := range req {
 		f.want[tp].inFlight = true
@@ -52,7 +54,7 @@ func (f *Fetcher) start(broker int32, link *fetchConn, req map[TopicPartition]in
 			defer f.wg.Done()
 		}
 		a := &fetchResult{link: link, broker: broker, req: req}
-		a.parts, a.err = link.conn.fetch(r)
+		a.parts, a.err = link.conn.Fetch(r)
 		select {
 		case f.results <- a:
 			if f.opts.OnResponse != nil {
@@ -73,7 +75,7 @@ func (f *Fetcher) freeConn(leader *sarama.Broker) (free *fetchConn, last bool, e
 		case l.busy:
 			busy++
 		case l.addr != leader.Addr():
-			l.conn.shutdown()
+			l.conn.Shutdown()
 			continue
 		case free == nil:
 			free = l
@@ -82,7 +84,7 @@ func (f *Fetcher) freeConn(leader *sarama.Broker) (free *fetchConn, last bool, e
 	}
 	f.conns[id] = kept
 	if free == nil && len(kept) < maxFetchConns {
-		conn, err := f.c.newRequestConn(leader.Addr())
+		conn, err := wire.Dial(f.c.conf, leader.Addr())
 		if err != nil {
 			return nil, false, err
 		}
@@ -92,10 +94,10 @@ func (f *Fetcher) freeConn(leader *sarama.Broker) (free *fetchConn, last bool, e
 	return free, busy == maxFetchConns-1, nil
 }
 
-func (f *Fetcher) request(req map[TopicPartition]int64) *fetchRequest {
-	r := &fetchRequest{isolation: f.opts.Isolation, spare: f.spare, maxWait: f.opts.MaxWait, maxBytes: f.opts.MaxBytes, memoryLimit: f.opts.MemoryLimit, parts: make(map[TopicPartition]fetchFrom, len(req))}
+func (f *Fetcher) request(req map[TopicPartition]int64) *wire.FetchRequest {
+	r := &wire.FetchRequest{Uncommitted: f.opts.Isolation == ReadUncommitted, Spare: f.spare, MaxWait: f.opts.MaxWait, MaxBytes: f.opts.MaxBytes, MemoryLimit: f.opts.MemoryLimit, Parts: make(map[TopicPartition]wire.From, len(req))}
 	for tp, at := range req {
-		r.parts[tp] = fetchFrom{at, max(f.opts.PartitionBytes, f.want[tp].bytes)}
+		r.Parts[tp] = wire.From{Offset: at, Bytes: max(f.opts.PartitionBytes, f.want[tp].bytes)}
 	}
 	return r
 }

@@ -64,7 +64,7 @@ func (f *Fetcher) sendIdle(leader *sarama.Broker, req map[TopicPartition]int64) 
 		return err
 	}
 	r := f.request(req)
-	r.maxWait, r.maxBytes = 0, min(r.maxBytes, sharedFetchBytes)
+	r.MaxWait, r.MaxBytes = 0, min(r.MaxBytes, sharedFetchBytes)
 	f.start(leader.ID(), &fetchConn{conn: conn, shared: true}, req, r)
 	return nil
 }
@@ -114,7 +114,7 @@ func (f *Fetcher) closeFreeConns() {
 				busy = append(busy, l)
 				continue
 			}
-			l.conn.shutdown()
+			l.conn.Shutdown()
 		}
 		if f.conns[id] = busy; len(busy) == 0 {
 			delete(f.conns, id)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/kafka/wire"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -42,7 +43,7 @@ func (c *countedConn) Close() error {
 }
 
 func (c *countedConn) Write(b []byte) (int, error) {
-	if len(b) > 14 && binary.BigEndian.Uint16(b[4:]) == keyFetch {
+	if len(b) > 14 && binary.BigEndian.Uint16(b[4:]) == wire.KeyFetch {
 		client := int(binary.BigEndian.Uint16(b[12:]))
 		if wait := binary.BigEndian.Uint32(b[14+client+4:]); wait > 0 {
 			c.n.polls.Add(1)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/kafka/wire"
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // FetcherOptions configure a Fetcher.
@@ -106,7 +108,7 @@ type fetchResult struct {
 	link   *fetchConn
 	broker int32
 	req    map[TopicPartition]int64 // the requested offsets
-	parts  map[TopicPartition]*fetchedPart
+	parts  map[TopicPartition]*wire.Partition
 	err    error
 }
 
@@ -376,49 +378,49 @@ func (f *Fetcher) handleResult(a *fetchResult) ([]Run, error) {
 }
 
 // run returns what a response has for a partition; nil if there is nothing new.
-func (f *Fetcher) run(tp TopicPartition, p *position, part *fetchedPart) (*Run, error) {
+func (f *Fetcher) run(tp TopicPartition, p *position, part *wire.Partition) (*Run, error) {
 	if part == nil {
-		f.backOff(tp, time.Now(), errMalformedResponse)
+		f.backOff(tp, time.Now(), wire.ErrMalformedResponse)
 		return nil, nil
 	}
 	switch {
-	case part.code == sarama.ErrNoError:
-	case part.code == sarama.ErrOffsetOutOfRange:
+	case part.Code == sarama.ErrNoError:
+	case part.Code == sarama.ErrOffsetOutOfRange:
 		p.paused = true
 		return &Run{TopicPartition: tp, Next: p.next, Err: ErrOffsetOutOfRange}, nil
-	case part.code == sarama.ErrUnknownTopicOrPartition && p.failures >= unknownAttempts:
+	case part.Code == sarama.ErrUnknownTopicOrPartition && p.failures >= unknownAttempts:
 		p.paused = true
 		return &Run{TopicPartition: tp, Next: p.next, Err: fmt.Errorf("%s-%d: %w", tp.Topic, tp.Partition, ErrUnknownTopic)}, nil
-	case isRetriable(part.code):
-		f.backOff(tp, time.Now(), kerr(part.code))
+	case isRetriable(part.Code):
+		f.backOff(tp, time.Now(), kerr(part.Code))
 		return nil, nil
 	default:
 		p.paused = true
-		return &Run{TopicPartition: tp, Next: p.next, Err: f.c.denied(kerr(part.code), onTopic("Read", tp.Topic))}, nil
+		return &Run{TopicPartition: tp, Next: p.next, Err: f.c.denied(kerr(part.Code), onTopic("Read", tp.Topic))}, nil
 	}
-	if errors.Is(part.err, errChecksum) {
-		f.backOff(tp, time.Now(), part.err)
+	if errors.Is(part.Err, recordbatch.ErrChecksum) {
+		f.backOff(tp, time.Now(), part.Err)
 		return nil, nil
 	}
 	f.clearFailures(tp)
-	end := part.end(f.opts.Isolation)
-	f.noteProgress(p, part.next, end)
-	if part.tooLarge != nil && part.next == p.next {
+	end := part.End
+	f.noteProgress(p, part.Next, end)
+	if part.TooLarge != nil && part.Next == p.next {
 		p.paused = true
-		return &Run{TopicPartition: tp, Next: p.next, Err: part.tooLarge}, nil
+		return &Run{TopicPartition: tp, Next: p.next, Err: part.TooLarge}, nil
 	}
-	if part.err != nil {
-		return nil, fmt.Errorf("read %s-%d at %d: %w", tp.Topic, tp.Partition, p.next, part.err)
+	if part.Err != nil {
+		return nil, fmt.Errorf("read %s-%d at %d: %w", tp.Topic, tp.Partition, p.next, part.Err)
 	}
-	if part.next == p.next {
-		if part.cutOff {
+	if part.Next == p.next {
+		if part.CutOff {
 			// Double the limit each time, up to the protocol's maximum.
 			p.bytes = int32(min(2*int64(max(f.opts.PartitionBytes, p.bytes)), math.MaxInt32))
 		}
 		return nil, nil
 	}
-	p.bytes, p.next = 0, part.next
-	return &Run{TopicPartition: tp, Records: part.records, memory: part.records, Next: part.next, End: end, Memory: int64(part.memory)}, nil
+	p.bytes, p.next = 0, part.Next
+	return &Run{TopicPartition: tp, Records: part.Records, memory: part.Records, Next: part.Next, End: end, Memory: int64(part.Memory)}, nil
 }
 
 // Close aborts pending requests and closes the connections.
@@ -429,7 +431,7 @@ func (f *Fetcher) Close() {
 	}
 	for _, links := range f.conns {
 		for _, l := range links {
-			l.conn.shutdown()
+			l.conn.Shutdown()
 		}
 	}
 	f.wg.Wait()

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/IBM/sarama"
+
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // onGroupCoordinator sends a short request to the coordinator of a group, and retries until the
@@ -35,13 +37,13 @@ func (c *Cluster) onGroupCoordinator(ctx context.Context, group string, request 
 // may hold: a join waits for the other members.
 func (c *Cluster) onGroupConn(ctx context.Context, group string, request func(*sarama.Broker) error) error {
 	return c.onGroupCoordinator(ctx, group, func(shared *sarama.Broker) error {
-		own, err := c.newBrokerConn(shared.Addr())
+		own, err := wire.DialBroker(c.conf, shared.Addr())
 		if err != nil {
 			return err
 		}
-		stop := context.AfterFunc(ctx, own.shutdown)
+		stop := context.AfterFunc(ctx, own.Shutdown)
 		defer stop()
-		defer own.shutdown()
+		defer own.Shutdown()
 		return request(own.Broker)
 	})
 }

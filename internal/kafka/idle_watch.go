@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // The long poll for all watched partitions of a broker takes up to watchWait. A partition that is
@@ -132,7 +133,7 @@ func (w *idleWatch) added() []*waiter {
 
 // run polls for the waiters that next returns, and waits for a signal while there are none.
 func (w *idleWatch) run(signal <-chan struct{}, wait time.Duration, next func() []*waiter) {
-	var conn *requestConn
+	var conn *wire.Conn
 	var failing time.Time
 	for failures := 0; w.ctx.Err() == nil; {
 		waiters := next()
@@ -146,9 +147,9 @@ func (w *idleWatch) run(signal <-chan struct{}, wait time.Duration, next func() 
 		start := time.Now()
 		err := error(nil)
 		if conn == nil {
-			conn, err = w.c.newRequestConn(w.addr)
+			conn, err = wire.Dial(w.c.conf, w.addr)
 		}
-		var parts map[TopicPartition]*fetchedPart
+		var parts map[TopicPartition]*wire.Partition
 		if err == nil {
 			parts, err = w.poll(conn, wait, waiters)
 		}
@@ -160,7 +161,7 @@ func (w *idleWatch) run(signal <-chan struct{}, wait time.Duration, next func() 
 			continue
 		}
 		if conn != nil {
-			conn.shutdown()
+			conn.Shutdown()
 			conn = nil
 		}
 		if failures++; failures == 1 {
@@ -171,28 +172,28 @@ func (w *idleWatch) run(signal <-chan struct{}, wait time.Duration, next func() 
 		backoff.Wait(w.ctx, requestRetries.Pause(failures))
 	}
 	if conn != nil {
-		conn.shutdown()
+		conn.Shutdown()
 	}
 }
 
 // poll asks the broker for a minimum of data, since only the end offsets are of interest.
-func (w *idleWatch) poll(conn *requestConn, wait time.Duration, waiters []*waiter) (map[TopicPartition]*fetchedPart, error) {
-	defer context.AfterFunc(w.ctx, conn.shutdown)()
-	r := &fetchRequest{isolation: w.isolation, maxWait: wait, maxBytes: 1, endsOnly: true, parts: make(map[TopicPartition]fetchFrom)}
+func (w *idleWatch) poll(conn *wire.Conn, wait time.Duration, waiters []*waiter) (map[TopicPartition]*wire.Partition, error) {
+	defer context.AfterFunc(w.ctx, conn.Shutdown)()
+	r := &wire.FetchRequest{Uncommitted: w.isolation == ReadUncommitted, MaxWait: wait, MaxBytes: 1, EndsOnly: true, Parts: make(map[TopicPartition]wire.From)}
 	for _, x := range waiters {
 		// Several fetchers may wait for one partition. One end offset serves them all.
-		if from, ok := r.parts[x.tp]; !ok || x.offset < from.offset {
-			r.parts[x.tp] = fetchFrom{offset: x.offset, bytes: 1}
+		if from, ok := r.Parts[x.tp]; !ok || x.offset < from.Offset {
+			r.Parts[x.tp] = wire.From{Offset: x.offset, Bytes: 1}
 		}
 	}
-	return conn.fetch(r)
+	return conn.Fetch(r)
 }
 
 // report wakes the fetchers whose partitions have records or an error, and reports whether it has
 // woken any.
-func (w *idleWatch) report(waiters []*waiter, parts map[TopicPartition]*fetchedPart) (woken bool) {
+func (w *idleWatch) report(waiters []*waiter, parts map[TopicPartition]*wire.Partition) (woken bool) {
 	for _, x := range waiters {
-		if p := parts[x.tp]; p == nil || p.code != sarama.ErrNoError || p.end(w.isolation) > x.offset {
+		if p := parts[x.tp]; p == nil || p.Code != sarama.ErrNoError || p.End > x.offset {
 			w.wake(x)
 			woken = true
 		}

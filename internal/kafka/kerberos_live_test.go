@@ -9,16 +9,17 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/connectd/connectd/internal/kafka/security"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // TestKerberos connects to an Apache Kafka broker with GSSAPI: `make test-long AREA=kerberos`.
 func TestKerberos(t *testing.T) {
 	dir := os.Getenv("CONNECTD_TEST_KERBEROS")
-	t.Setenv(KerberosConfig, filepath.Join(dir, "krb5.conf"))
+	t.Setenv(security.KerberosConfig, filepath.Join(dir, "krb5.conf"))
 	for _, principal := range []string{"client@CONNECTD.TEST", "client"} {
 		s, errs := ParseSettings(map[string]string{
-			"bootstrap.servers": "localhost:29195", "security.protocol": "SASL_PLAINTEXT", kerberosService: "kafka",
+			"bootstrap.servers": "localhost:29195", "security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka",
 			"sasl.jaas.config": `com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="` + dir + `/client.keytab" principal="` + principal + `";`,
 		})
 		testkit.Must(t, errs.OrNil())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/connectd/connectd/internal/kafka/security"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -33,8 +34,8 @@ func TestKerberosSettings(t *testing.T) {
 		{"another module", system, "GSSAPI", `x.PlainLoginModule required username="a" password="secret";`, "needs com.sun.security.auth.module.Krb5LoginModule"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			t.Setenv(KerberosConfig, c.krb5)
-			props := map[string]string{"bootstrap.servers": "k:1", "security.protocol": "SASL_SSL", kerberosService: "kafka", "sasl.jaas.config": c.jaas}
+			t.Setenv(security.KerberosConfig, c.krb5)
+			props := map[string]string{"bootstrap.servers": "k:1", "security.protocol": "SASL_SSL", "sasl.kerberos.service.name": "kafka", "sasl.jaas.config": c.jaas}
 			if c.mechanism != "" {
 				props["sasl.mechanism"] = c.mechanism
 			}
@@ -54,9 +55,9 @@ func TestKerberosSettings(t *testing.T) {
 			}
 		})
 	}
-	t.Setenv(KerberosConfig, system)
+	t.Setenv(security.KerberosConfig, system)
 	_, errs := ParseSettings(map[string]string{"bootstrap.servers": "k:1", "security.protocol": "SASL_SSL", "sasl.mechanism": "GSSAPI", "sasl.jaas.config": module + "useKeyTab=true;"})
-	if len(errs) == 0 || !strings.Contains(errs.Error(), kerberosService) {
+	if len(errs) == 0 || !strings.Contains(errs.Error(), "sasl.kerberos.service.name") {
 		t.Errorf("without a service name: %v", errs)
 	}
 }

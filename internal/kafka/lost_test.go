@@ -16,6 +16,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/kafka/wire"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -84,7 +85,7 @@ func openThrough(t *testing.T, addr string, through interface {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Cluster{settings: s, conf: conf, client: client, produce: map[int32]*requestConn{}, counts: map[string]int32{}}
+	c := &Cluster{settings: s, conf: conf, client: client, produce: map[int32]*wire.Conn{}, counts: map[string]int32{}}
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -54,7 +54,7 @@ func TestLoginWithAccessToken(t *testing.T) {
 		return l.answer(req)
 	})
 	props := map[string]string{
-		"bootstrap.servers": p.Addr().String(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", tokenEndpoint: issuer(t, &issued),
+		"bootstrap.servers": p.Addr().String(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": issuer(t, &issued),
 		"sasl.jaas.config": `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId="me" clientSecret="s\"cret" scope="kafka" extension_logicalCluster="lkc-1";`,
 	}
 	s, errs := ParseSettings(props)
@@ -74,15 +74,19 @@ func TestAccessTokenErrors(t *testing.T) {
 	var issued atomic.Int32
 	endpoint := issuer(t, &issued)
 	for want, set := range map[string][2]string{
-		"needs the URL of a token endpoint": {tokenClient, "me"}, "needs clientId": {tokenEndpoint, endpoint},
+		"needs the URL of a token endpoint": {"sasl.oauthbearer.client.credentials.client.id", "me"}, "needs clientId": {"sasl.oauthbearer.token.endpoint.url", endpoint},
 	} {
 		_, errs := ParseSettings(map[string]string{"bootstrap.servers": "k:1", "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", set[0]: set[1]})
 		if len(errs) != 1 || !strings.Contains(errs.Error(), want) {
 			t.Errorf("%v: %v", set, errs)
 		}
 	}
-	tokens := &tokens{endpoint: endpoint, client: "me", secret: "other"}
-	if _, err := tokens.Token(); err == nil || !strings.Contains(err.Error(), "401 Unauthorized invalid_client") || strings.Contains(err.Error(), "other") {
+	s, errs := ParseSettings(map[string]string{"bootstrap.servers": "k:1", "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER",
+		"sasl.oauthbearer.token.endpoint.url": endpoint, "sasl.jaas.config": `OAuthBearerLoginModule required clientId="me" clientSecret="other";`})
+	testkit.Must(t, errs.OrNil())
+	conf, err := s.sarama()
+	testkit.Must(t, err)
+	if _, err := conf.Net.SASL.TokenProvider.Token(); err == nil || !strings.Contains(err.Error(), "401 Unauthorized invalid_client") || strings.Contains(err.Error(), "other") {
 		t.Errorf("a wrong secret: %v", err)
 	}
 }

@@ -2,7 +2,9 @@
 
 package kafka
 
-import "testing"
+import (
+	"testing"
+)
 
 // TestGroupsShareFetchedRecords reads two runs for two groups, one of which has taken only a part of the first when the second
 // arrives.

@@ -11,6 +11,9 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/kafka/wire"
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // maxRequestBytes limits the size of a produce request, so that a broker need not buffer more
@@ -19,20 +22,11 @@ const maxRequestBytes = 16 << 20
 
 // produceRequest is a Produce request in flight, with its batches.
 type produceRequest struct {
-	conn           *requestConn
-	parts          []requestBatch
-	bytes          int
+	wire.ProduceRequest
+	conn           *wire.Conn
+	bytes          int  // of the batches before compression
 	outcomeUnknown bool // the response was lost: the request may or may not have been processed
 	err            error
-}
-
-// requestBatch is one batch of a produce request, and the broker's response to it.
-type requestBatch struct {
-	q        *partitionQueue
-	n        int // records
-	answered bool
-	code     sarama.KError
-	base     int64
 }
 
 // sendRound sends the next batch of every waiting partition, with one request per broker, and
@@ -43,14 +37,14 @@ func (p *Producer) sendRound(flights []*produceRequest, unplanned error) (progre
 	var wg sync.WaitGroup
 	for i, f := range flights {
 		if i == len(flights)-1 {
-			p.send(f) // the last request, usually the only one, needs no goroutine
+			f.send() // the last request, usually the only one, needs no goroutine
 			break
 		}
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
 			err := connect.Guard(func() error {
-				p.send(f)
+				f.send()
 				return nil
 			})
 			if err != nil {
@@ -102,7 +96,7 @@ func (p *Producer) plan() ([]*produceRequest, error) {
 				q.refresh, last = true, err
 				continue
 			}
-			f = &produceRequest{conn: conn}
+			f = &produceRequest{conn: conn, ProduceRequest: wire.ProduceRequest{TransactionalID: p.opts.TransactionalID, Timeout: p.c.settings.RequestTimeout}}
 			byBroker[leader.ID()] = f
 			flights = append(flights, f)
 		}
@@ -127,7 +121,11 @@ func (p *Producer) addBatch(f *produceRequest, q *partitionQueue) error {
 		rs = equallyCompressed(rs)
 	}
 	n, bytes := cut(rs, p.c.settings.MaxRequestSize, q.limit)
-	f.parts, f.bytes = append(f.parts, requestBatch{q: q, n: n}), f.bytes+bytes
+	codec := p.codec(rs)
+	f.Batches = append(f.Batches, wire.Batch{TopicPartition: q.tp, Origin: p.origin(q), Codec: codec, Records: rs[:n]})
+	if f.bytes += bytes; codec == compression.None {
+		f.Bytes += bytes
+	}
 	return nil
 }
 
@@ -142,7 +140,7 @@ func equallyCompressed(rs []Record) []Record {
 // cut returns how many records fit into one batch before compression: at least one, and none
 // but the first with a timestamp before 1970.
 func cut(rs []Record, maxBytes, maxRecords int) (n, bytes int) {
-	bytes = batchHead
+	bytes = recordbatch.HeadSize
 	for n < len(rs) {
 		size := rs[n].Size()
 		if n > 0 && (bytes+size > maxBytes || maxRecords > 0 && n >= maxRecords || rs[n].Timestamp < 0) {
@@ -155,31 +153,23 @@ func cut(rs []Record, maxBytes, maxRecords int) (n, bytes int) {
 }
 
 // origin returns the producer fields of the partition's next batch.
-func (p *Producer) origin(q *partitionQueue) batchOrigin {
-	return batchOrigin{id: p.pid, epoch: p.epoch, sequence: q.next, transactional: p.opts.TransactionalID != ""}
+func (p *Producer) origin(q *partitionQueue) recordbatch.Origin {
+	return recordbatch.Origin{ProducerID: p.pid, Epoch: p.epoch, Sequence: q.next, Transactional: p.opts.TransactionalID != ""}
 }
 
-// send sends the request and decodes the response.
-func (p *Producer) send(f *produceRequest) {
-	if len(f.parts) == 0 {
-		return
+// codec returns the codec of a batch that begins with these records.
+func (p *Producer) codec(rs []Record) int {
+	if p.opts.KeepCompression {
+		return int(rs[0].Compression)
 	}
-	w, _ := p.c.writers.Get().(*requestWriter)
-	if w == nil {
-		w = &requestWriter{}
+	return p.c.settings.codec
+}
+
+// send sends the request and waits for the response.
+func (f *produceRequest) send() {
+	if len(f.Batches) > 0 {
+		f.outcomeUnknown, f.err = f.conn.Produce(&f.ProduceRequest)
 	}
-	req, err := w.request(p, f)
-	if err != nil {
-		f.err = err
-		return
-	}
-	t, err := f.conn.write(req)
-	w.shrink()
-	p.c.writers.Put(w) // other producers can use it while this one waits for the response
-	if err == nil {
-		err = f.conn.read(t, f.maxResponseBytes(), f.decodeResponse)
-	}
-	f.outcomeUnknown, f.err = err != nil, err
 }
 
 // handleResponse processes the result of one request.
@@ -187,19 +177,19 @@ func (p *Producer) handleResponse(f *produceRequest) (progress bool, err error) 
 	if f.outcomeUnknown {
 		p.requestInDoubt = true
 		p.c.dropSharedConn(f.conn)
-		for i := range f.parts {
-			f.parts[i].q.refresh = true
+		for i := range f.Batches {
+			p.partitions[f.Batches[i].TopicPartition].refresh = true
 		}
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("produce: %w", f.err)
 	}
-	for i := range f.parts {
-		part := &f.parts[i]
-		if !part.answered {
-			return progress, fmt.Errorf("produce: no result for %s-%d in the response", part.q.tp.Topic, part.q.tp.Partition)
+	for i := range f.Batches {
+		part := &f.Batches[i]
+		if !part.Answered {
+			return progress, fmt.Errorf("produce: no result for %s-%d in the response", part.Topic, part.Partition)
 		}
-		ok, qerr := part.q.handleResult(part.n, part.code, part.base)
+		ok, qerr := p.partitions[part.TopicPartition].handleResult(len(part.Records), part.Code, part.Base)
 		progress = progress || ok
 		if qerr != nil && (err == nil || isRetriable(err)) {
 			err = qerr

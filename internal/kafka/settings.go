@@ -15,7 +15,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/java/javakeystore"
+	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/kafka/security"
 )
 
 // Settings are the settings of a Kafka client, parsed from the properties of the Java client.
@@ -30,17 +31,17 @@ type Settings struct {
 	Isolation                             Isolation
 	AutoOffsetReset                       OffsetReset
 
-	codec codec
+	codec int
 	props map[string]string
 }
 
-var keys = connect.Define(append(slices.Concat(javakeystore.Keys("ssl."), oauthKeys, kerberosKeys),
+var keys = connect.Define(append(security.Keys(),
 	connect.ListKey("bootstrap.servers", "", "Brokers to bootstrap from, as host:port.").Require().Validate(connect.NonEmpty),
 	connect.StringKey("client.id", "connectd", "Name of the client in the brokers' logs and quotas."),
 	connect.IntKey("request.timeout.ms", 30000, "Maximum time to wait for a response.").Validate(connect.AtLeast(1)),
 	connect.DurationKey("metadata.max.age.ms", 5*time.Minute, "Age at which metadata is refreshed.").Validate(connect.AtLeast(1)),
 	connect.IntKey("max.request.size", 1048576, "Maximum size of a record batch in bytes.").Validate(connect.AtLeast(1024)),
-	connect.StringKey("compression.type", "none", "Compression of record batches.").Validate(connect.OneOf(codecNames...)),
+	connect.StringKey("compression.type", "none", "Compression of record batches.").Validate(connect.OneOf(compression.Names...)),
 	connect.IntKey("fetch.max.bytes", 16777216, "Maximum size of a fetch response in bytes.").Validate(connect.AtLeast(1)),
 	connect.IntKey("max.partition.fetch.bytes", 1048576, "Maximum bytes per partition in a fetch response.").
 		Validate(connect.AtLeast(1)),
@@ -48,12 +49,6 @@ var keys = connect.Define(append(slices.Concat(javakeystore.Keys("ssl."), oauthK
 		Validate(connect.OneOf("read_committed", "read_uncommitted")),
 	connect.StringKey("auto.offset.reset", "earliest", "Where to start when there is no committed offset.").
 		Validate(CheckOffsetReset),
-	connect.StringKey("security.protocol", "PLAINTEXT", "Encryption and authentication.").
-		Validate(connect.OneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")),
-	connect.StringKey("sasl.mechanism", "PLAIN", "How to authenticate.").
-		Validate(connect.OneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI")),
-	connect.PasswordKey("sasl.jaas.config", "User name and password, or client id and secret, in the JAAS format of the Java client."),
-	connect.StringKey("ssl.endpoint.identification.algorithm", "https", "How the broker's host name is verified; empty disables the check."),
 )...)
 
 // ParseSettings parses client properties. Unknown properties are ignored, as in the Java
@@ -71,7 +66,7 @@ func ParseSettings(props map[string]string) (Settings, connect.ConfigErrors) {
 	if strings.EqualFold(c.String("isolation.level"), "read_uncommitted") {
 		s.Isolation = ReadUncommitted
 	}
-	s.codec = codec(max(0, slices.Index(codecNames, strings.ToLower(c.String("compression.type")))))
+	s.codec = max(0, slices.Index(compression.Names, strings.ToLower(c.String("compression.type"))))
 	if len(errs) == 0 {
 		var stores connect.ConfigErrors
 		if _, err := s.sarama(); errors.As(err, &stores) {
@@ -109,7 +104,7 @@ func (s Settings) sarama() (*sarama.Config, error) {
 	conf.Metadata.AllowAutoTopicCreation = false
 	conf.Metadata.Retry.Max, conf.Metadata.Retry.Backoff = 3, 50*time.Millisecond
 	conf.Admin.Timeout = s.RequestTimeout
-	if err := s.secure(conf, c); err != nil {
+	if err := security.Configure(conf, c); err != nil {
 		return nil, err
 	}
 	return conf, nil

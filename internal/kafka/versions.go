@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/IBM/sarama"
+
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // api is a request of Kafka's protocol, in the oldest version that has what this package relies on.
@@ -18,7 +20,7 @@ type api struct {
 }
 
 // Records are written and read with one version each, which all releases of Kafka since 2.3 have.
-var recordAPIs = []api{{"Produce", keyProduce, produceVersion, true}, {"Fetch", keyFetch, fetchVersion, true}}
+var recordAPIs = []api{{"Produce", wire.KeyProduce, wire.ProduceVersion, true}, {"Fetch", wire.KeyFetch, wire.FetchVersion, true}}
 
 // transactionAPIs are what transactions need. Before version 3 of InitProducerId, a producer cannot find out whether only its
 // transaction has timed out, or another producer has taken over.

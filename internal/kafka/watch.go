@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/kafka/wire"
 )
 
 // A watched cluster is probed every probeInterval. It is considered unreachable if it has not
@@ -158,12 +159,12 @@ func (w *watch) reportBrokers(refusing map[string]error) {
 // of the others.
 func (c *Cluster) probe(ctx context.Context, done chan struct{}) {
 	defer close(done)
-	var conn *brokerConn
+	var conn *wire.Broker
 	for ctx.Err() == nil {
 		var err error
 		for _, addr := range c.brokers() {
 			if conn == nil {
-				conn, err = c.newBrokerConn(addr)
+				conn, err = wire.DialBroker(c.conf, addr)
 			}
 			if err == nil {
 				err = c.ping(ctx, conn)
@@ -172,7 +173,7 @@ func (c *Cluster) probe(ctx context.Context, done chan struct{}) {
 				break
 			}
 			if conn != nil {
-				conn.shutdown()
+				conn.Shutdown()
 				conn = nil
 			}
 		}
@@ -180,12 +181,12 @@ func (c *Cluster) probe(ctx context.Context, done chan struct{}) {
 			c.watch.report(err, c.settings.Brokers)
 		}
 		if err == nil {
-			c.watch.reportBrokers(c.connections.redial(ctx))
+			c.watch.reportBrokers(c.connections.Redial(ctx))
 		}
 		backoff.Wait(ctx, probeInterval)
 	}
 	if conn != nil {
-		conn.shutdown()
+		conn.Shutdown()
 	}
 }
 
@@ -207,16 +208,16 @@ func (c *Cluster) brokers() []string {
 }
 
 // ping asks a broker for the others, and closes the connections to those that have failed.
-func (c *Cluster) ping(ctx context.Context, conn *brokerConn) error {
+func (c *Cluster) ping(ctx context.Context, conn *wire.Broker) error {
 	ctx, cancel := context.WithTimeout(ctx, unreachableAfter)
 	defer cancel()
-	defer context.AfterFunc(ctx, conn.shutdown)()
+	defer context.AfterFunc(ctx, conn.Shutdown)()
 	resp, err := conn.GetMetadata(&sarama.MetadataRequest{Version: 7, Topics: []string{}})
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("no response within %v", unreachableAfter)
 	}
 	if err == nil {
-		c.connections.update(resp.Brokers)
+		c.connections.Update(resp.Brokers)
 	}
 	return err
 }

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/kafka/security"
 	"github.com/connectd/connectd/internal/textfile"
 )
 
@@ -61,8 +61,8 @@ func jaasLogin(props map[string]string, kafkaOpts string) (string, error) {
 // useKerberosConfig lets Kafka clients use the krb5.conf that KAFKA_OPTS names, unless KRB5_CONFIG names one.
 func useKerberosConfig(kafkaOpts string) error {
 	option := krb5Option.FindStringSubmatch(kafkaOpts)
-	if option == nil || os.Getenv(kafka.KerberosConfig) != "" {
+	if option == nil || os.Getenv(security.KerberosConfig) != "" {
 		return nil
 	}
-	return os.Setenv(kafka.KerberosConfig, strings.Trim(option[1], `"`))
+	return os.Setenv(security.KerberosConfig, strings.Trim(option[1], `"`))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/kafka/security"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -40,9 +41,9 @@ func TestLoginFromJAASFile(t *testing.T) {
 
 func TestKerberosConfigOfJava(t *testing.T) {
 	for set, want := range map[string]string{"": "/a b/krb5.conf", "/own": "/own"} {
-		t.Setenv(kafka.KerberosConfig, set)
+		t.Setenv(security.KerberosConfig, set)
 		testkit.Must(t, useKerberosConfig(`-Xmx1g -Djava.security.krb5.conf="/a b/krb5.conf" -Dx=y`))
-		if got := os.Getenv(kafka.KerberosConfig); got != want {
+		if got := os.Getenv(security.KerberosConfig); got != want {
 			t.Errorf("with %q, clients use %s, want %s", set, got, want)
 		}
 	}

@@ -92,6 +92,8 @@ var mayNot = []struct {
 	from []string
 	what []string
 }{
+	{[]string{"internal/recordbatch", "internal/compression"}, []string{"internal/kafka", "internal/broker", "internal/engine/"}},
+	{[]string{"internal/broker"}, []string{"internal/kafka"}},
 	{[]string{"connect/"}, []string{"internal/", "connectors/", "transforms", "cmd/", "config", "daemon"}},
 	{[]string{"internal/"}, []string{"connectors/", "transforms", "cmd/", "daemon", "examples/"}},
 	{[]string{"connectors/"}, []string{"internal/engine/", "internal/broker", "transforms", "config", "daemon"}},

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -78,9 +79,9 @@ func BenchmarkRead(b *testing.B) {
 				}
 				n += int64(len(f.Bytes))
 				for rest := f.Bytes; len(rest) > 0; {
-					h := parseBatch(rest)
-					position = h.last() + 1
-					rest = rest[h.size:]
+					h := recordbatch.Parse(rest)
+					position = h.Last() + 1
+					rest = rest[h.Size:]
 				}
 			}
 			b.SetBytes(n / int64(b.N))

@@ -7,6 +7,8 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // compactionPass says that a compaction covered the offsets below upTo, and that the tombstones
@@ -175,12 +177,12 @@ func (c *compaction) selectSpans() {
 }
 
 // isAborted reports whether a batch belongs to an aborted transaction.
-func (c *compaction) isAborted(b batch) bool {
-	if !b.transactional() {
+func (c *compaction) isAborted(b recordbatch.Head) bool {
+	if !b.Transactional() {
 		return false
 	}
-	return slices.ContainsFunc(c.aborted[b.producer.ID], func(a AbortedTxn) bool {
-		return a.FirstOffset <= b.base && b.base <= a.LastOffset
+	return slices.ContainsFunc(c.aborted[b.ProducerID], func(a AbortedTxn) bool {
+		return a.FirstOffset <= b.Base && b.Base <= a.LastOffset
 	})
 }
 
@@ -206,9 +208,9 @@ func (c *compaction) findNewest(ctx context.Context) error {
 			return err
 		}
 		for len(batches) > 0 {
-			b := parseBatch(batches)
-			c.addKeys(b, batches[:b.size])
-			batches = batches[b.size:]
+			b := recordbatch.Parse(batches)
+			c.addKeys(b, batches[:b.Size])
+			batches = batches[b.Size:]
 		}
 	}
 	return nil
@@ -216,19 +218,19 @@ func (c *compaction) findNewest(ctx context.Context) error {
 
 // addKeys adds the keys of a committed batch. A batch whose records cannot be read replaces
 // nothing.
-func (c *compaction) addKeys(b batch, p []byte) {
-	if b.control() || c.isAborted(b) {
+func (c *compaction) addKeys(b recordbatch.Head, p []byte) {
+	if b.Control() || c.isAborted(b) {
 		return
 	}
-	whole := eachRecord(b, p, func(record) bool { return true }) == nil
+	whole := recordbatch.Each(b, p, func(recordbatch.RawRecord) bool { return true }) == nil
 	if !whole {
 		return
 	}
 	// The batch was read to its end just now, so this cannot fail.
-	_ = eachRecord(b, p, func(r record) bool {
-		if r.key != nil && r.offset >= c.firstDirty {
-			h := c.hash(r.key)
-			c.newest[h] = max(c.newest[h], r.offset)
+	_ = recordbatch.Each(b, p, func(r recordbatch.RawRecord) bool {
+		if r.Key != nil && r.Offset >= c.firstDirty {
+			h := c.hash(r.Key)
+			c.newest[h] = max(c.newest[h], r.Offset)
 		}
 		return true
 	})
@@ -260,9 +262,9 @@ func (c *compaction) rewrite(ctx context.Context) error {
 // filter returns the batches to retain, and whether anything was removed.
 func (c *compaction) filter(batches []byte) (kept []byte, changed bool) {
 	for rest := batches; len(rest) > 0; {
-		b := parseBatch(rest)
-		p := rest[:b.size]
-		rest = rest[b.size:]
+		b := recordbatch.Parse(rest)
+		p := rest[:b.Size]
+		rest = rest[b.Size:]
 		out := c.filterBatch(b, p)
 		changed = changed || len(out) != len(p)
 		kept = append(kept, out...)
@@ -270,16 +272,16 @@ func (c *compaction) filter(batches []byte) (kept []byte, changed bool) {
 	return kept, changed
 }
 
-// filterBatch returns what is retained of one batch. The last batch below the last stable
+// Filter returns what is retained of one batch. The last batch below the last stable
 // offset is retained unchanged, so that consumers reach the end of the log, and so is a batch
 // whose records cannot be read.
-func (c *compaction) filterBatch(b batch, p []byte) []byte {
-	id := b.producer.ID
-	keepAll := b.last() >= c.last
+func (c *compaction) filterBatch(b recordbatch.Head, p []byte) []byte {
+	id := b.ProducerID
+	keepAll := b.Last() >= c.last
 	if keepAll {
-		c.bound = min(c.bound, b.base) // it is compacted once others follow
+		c.bound = min(c.bound, b.Base) // it is compacted once others follow
 	}
-	if b.control() {
+	if b.Control() {
 		stays := keepAll || c.remains[id]
 		delete(c.remains, id)
 		if !stays {
@@ -292,38 +294,38 @@ func (c *compaction) filterBatch(b batch, p []byte) []byte {
 			c.remains[id] = true
 			return p
 		}
-		c.removed += int64(b.count)
+		c.removed += int64(b.Count)
 		return nil
 	}
 	out, removed := p, 0
 	if !keepAll {
 		var err error
-		if out, removed, err = filterBatch(b, p, c.retains); err != nil {
+		if out, removed, err = recordbatch.Filter(b, p, c.retains); err != nil {
 			out = p
 		}
 	}
 	c.removed += int64(removed)
-	if len(out) > 0 && b.transactional() {
+	if len(out) > 0 && b.Transactional() {
 		c.remains[id] = true
 	}
 	return out
 }
 
 // retains decides whether to retain a committed record.
-func (c *compaction) retains(r record) bool {
-	if r.key == nil {
+func (c *compaction) retains(r recordbatch.RawRecord) bool {
+	if r.Key == nil {
 		return true
 	}
-	if newest, ok := c.newest[c.hash(r.key)]; ok && r.offset < newest {
+	if newest, ok := c.newest[c.hash(r.Key)]; ok && r.Offset < newest {
 		return false
 	}
-	if !r.tombstone {
+	if !r.Tombstone {
 		return true
 	}
-	if r.offset < c.swept {
+	if r.Offset < c.swept {
 		return false
 	}
-	c.tombstones = c.tombstones || r.offset >= c.firstDirty
+	c.tombstones = c.tombstones || r.Offset >= c.firstDirty
 	return true
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -188,7 +189,7 @@ func TestCompactionKeepsTheLastBatch(t *testing.T) {
 	if _, position := consume(t, l, ReadUncommitted, 100); position != 6 {
 		t.Fatalf("a consumer ends at %d, not 6", position)
 	}
-	if st := s.Stats(); st.LiveBytes > 2*markerSize {
+	if st := s.Stats(); st.LiveBytes > 2*recordbatch.MarkerSize {
 		t.Fatalf("%d bytes live", st.LiveBytes)
 	}
 }
@@ -229,9 +230,9 @@ func TestCompactionKeepsUnreadableBatches(t *testing.T) {
 	s := open(t, quiet(t.TempDir()))
 	l := topicOf(t, s, "t", 1, nil)[0]
 	bad := plain(kv("a", "old"), kv("b", "old"))
-	second := batchHeaderSize + 1 + int(bad[batchHeaderSize]>>1)
+	second := recordbatch.HeadSize + 1 + int(bad[recordbatch.HeadSize]>>1)
 	bad[second] = 0x7f // a record length beyond the batch
-	sealBatch(bad)
+	recordbatch.Seal(bad)
 	_, err := l.Append(bad)
 	testkit.Must(t, err)
 	testkit.Must(t, s.AlterConfigs(context.Background(), "t", compacted))
@@ -242,12 +243,12 @@ func TestCompactionKeepsUnreadableBatches(t *testing.T) {
 	clean(t, s)
 	f, err := l.Read(0, 1<<20, ReadCommitted, nil)
 	testkit.Must(t, err)
-	if b := parseBatch(f.Bytes); b.base != 0 {
-		t.Fatalf("the first batch is at %d", b.base)
+	if b := recordbatch.Parse(f.Bytes); b.Base != 0 {
+		t.Fatalf("the first batch is at %d", b.Base)
 	}
 	var bases []int64
-	for rest := f.Bytes; len(rest) > 0; rest = rest[parseBatch(rest).size:] {
-		bases = append(bases, parseBatch(rest).base)
+	for rest := f.Bytes; len(rest) > 0; rest = rest[recordbatch.Parse(rest).Size:] {
+		bases = append(bases, recordbatch.Parse(rest).Base)
 	}
 	if diff := cmp.Diff([]int64{0, 3}, bases); diff != "" {
 		t.Fatal(diff)

@@ -3,6 +3,10 @@
 // Package store keeps the topics, transactions and group offsets of the
 // embedded broker in one write-ahead log.
 //
+// It is one package because it is one state machine: an entry of the log changes partitions,
+// producers, transactions and offsets at once and under one lock, and recovery, snapshots and
+// reclaiming each touch all of them. The format of the batches is in package recordbatch.
+//
 // # The life of a batch
 //
 // A producer's record batch arrives at [Log.Append] as the bytes a client sent. Its header and

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // An entry of the log consists of a header of 24 bytes and a body:
@@ -68,7 +70,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // appendPrefix is the part of an append entry's body covered by the entry checksum: the log id
 // and the batch up to and including its own checksum field.
-const appendPrefix = 4 + batchCRCEnd
+const appendPrefix = 4 + recordbatch.CRCEnd
 
 // summed returns the part of body covered by the entry checksum.
 func summed(t entryType, body []byte) []byte {
@@ -138,7 +140,7 @@ func parseAnywhere(b []byte) (entry, bool) {
 	if e.typ != entryAppend {
 		return e, true
 	}
-	if len(e.body) <= appendPrefix || !validBatch(e.body[4:]) {
+	if len(e.body) <= appendPrefix || !recordbatch.Valid(e.body[4:]) {
 		return entry{}, false
 	}
 	return e, true

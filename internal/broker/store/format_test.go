@@ -19,7 +19,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -152,11 +152,11 @@ func TestMarkersMatchKafka(t *testing.T) {
 		"0000018bcfe56800" + "0000018bcfe56800" + "0000000000000007" + "0003" + "ffffffff" + "00000001" +
 		"20" + "00" + "00" + "00" + "08" + "0000" + "%s" + "0c" + "000000000000" + "00"
 	for commit, kind := range map[bool]string{true: "0001", false: "0000"} {
-		b := appendMarker(nil, 42, 1_700_000_000_000, Producer{7, 3}, commit)
+		b := recordbatch.AppendMarker(nil, 42, 1_700_000_000_000, 7, 3, commit)
 		if got := hex.EncodeToString(b); got != fmt.Sprintf(want, hex.EncodeToString(b[17:21]), kind) {
 			t.Errorf("commit=%v: %s", commit, got)
 		}
-		if h := parseBatch(b); !validBatch(b) || !h.control() || !h.transactional() || len(b) != markerSize || h.sequence != -1 {
+		if h := recordbatch.Parse(b); !recordbatch.Valid(b) || !h.Control() || !h.Transactional() || len(b) != recordbatch.MarkerSize || h.Sequence != -1 {
 			t.Errorf("commit=%v: %+v", commit, h)
 		}
 	}
@@ -248,8 +248,8 @@ func FuzzEntries(f *testing.F) {
 			return
 		}
 		b := append(make([]byte, headerSize), body...)
-		if kind == entryAppend && batchSize(body[4:]) == len(body)-4 {
-			sealBatch(b[headerSize+4:])
+		if kind == entryAppend && recordbatch.Size(body[4:]) == len(body)-4 {
+			recordbatch.Seal(b[headerSize+4:])
 			b[headerSize+4+16] = 2
 		}
 		putHeader(b, kind, 77, 0, len(body), summed(kind, b[headerSize:]))
@@ -294,58 +294,6 @@ func decodeAny(x entry) {
 		decodeMembers(&d)
 	case entryAges:
 		decodeAges(&d)
-	}
-}
-
-// FuzzRecords tests the record decoder and the filter used by compaction.
-func FuzzRecords(f *testing.F) {
-	for codec := range 5 {
-		f.Add(batchSpec{codec: codec, recs: []rec{kv("a", "b"), {key: "c"}, kv("d", "e")}}.bytes(), byte(2))
-	}
-	f.Fuzz(func(t *testing.T, p []byte, nth byte) {
-		defer testkit.Bounded(t, testkit.Large)()
-		if len(p) < batchHeaderSize || batchSize(p) != len(p) || p[16] != 2 {
-			return
-		}
-		sealBatch(p)
-		b := parseBatch(p)
-		if b.count <= 0 || b.count > 1000 || b.lastDelta != b.count-1 {
-			return
-		}
-		n := byte(0)
-		out, removed, err := filterBatch(b, p, func(record) bool { n++; return n != nth })
-		if err != nil || removed == 0 || out == nil {
-			return
-		}
-		h := parseBatch(out)
-		if !validBatch(out) || h.count != b.count-1 || h.base != b.base || h.last() != b.last() || h.producer != b.producer || h.sequence != b.sequence {
-			t.Fatalf("filtered %+v to %+v", b, h)
-		}
-		if err := eachRecord(h, out, func(record) bool { return true }); err != nil {
-			t.Fatalf("filtered batch is not readable: %v", err)
-		}
-	})
-}
-
-func TestCompressionIsBounded(t *testing.T) {
-	const limit = 1 << 20
-	for codec := compression.Gzip; codec <= compression.Zstd; codec++ {
-		for size, want := range map[int]error{limit: nil, limit + 1: compression.ErrTooLarge} {
-			small, err := compression.Compress(codec, nil, make([]byte, size))
-			testkit.Must(t, err)
-			if got, err := compression.Decompress(codec, small, limit); !errors.Is(err, want) || err == nil && len(got) != size {
-				t.Errorf("codec %d: %d bytes decompress to %d, %v", codec, len(small), len(got), err)
-			}
-		}
-	}
-	if _, err := compression.Decompress(compression.Snappy, append(append(bytes.Clone(compression.XerialMagic), make([]byte, 8)...), 0xff, 0xff, 0xff, 0xff, 1), limit); err == nil {
-		t.Error("a block longer than the input is accepted")
-	}
-	block, err := compression.Compress(compression.Snappy, nil, []byte("java"))
-	testkit.Must(t, err)
-	framed := append(append(bytes.Clone(compression.XerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0, 0, 0, byte(len(block)))
-	if got, err := compression.Decompress(compression.Snappy, append(framed, block...), limit); err != nil || string(got) != "java" {
-		t.Errorf("framing of the Java clients: %q, %v", got, err)
 	}
 }
 

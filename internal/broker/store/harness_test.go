@@ -14,7 +14,14 @@ import (
 
 	"go.uber.org/goleak"
 
+	"bytes"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/pierrec/lz4/v4"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -119,6 +126,26 @@ type rec struct {
 
 func kv(key, value string) rec { return rec{key, []byte(value)} }
 
+// compress compresses as some clients do, and compaction does not: snappy without framing, LZ4 with a checksum.
+func compress(codec int, records []byte) []byte {
+	var out bytes.Buffer
+	switch codec {
+	case compression.Snappy:
+		return s2.EncodeSnappy(nil, records)
+	case compression.LZ4:
+		w := lz4.NewWriter(&out)
+		if _, err := w.Write(records); err != nil || w.Close() != nil {
+			panic("compress with LZ4")
+		}
+		return out.Bytes()
+	}
+	b, err := compression.Compress(codec, nil, records)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
 // batchSpec describes a test batch; the zero value with records is a plain one.
 type batchSpec struct {
 	producer Producer
@@ -147,18 +174,15 @@ func (bs batchSpec) bytes() []byte {
 		body = binary.AppendVarint(body, int64(len(one)))
 		body = append(body, one...)
 	}
-	body, err := compression.Compress(bs.codec, nil, body)
-	if err != nil {
-		panic(err)
-	}
+	body = compress(bs.codec, body)
 	be := binary.BigEndian
-	b := make([]byte, batchHeaderSize, batchHeaderSize+len(body))
+	b := make([]byte, recordbatch.HeadSize, recordbatch.HeadSize+len(body))
 	b = append(b, body...)
-	be.PutUint32(b[8:], uint32(len(b)-batchLengthEnd))
+	be.PutUint32(b[8:], uint32(len(b)-recordbatch.LengthEnd))
 	b[16] = 2
 	attributes := uint16(bs.codec)
 	if bs.txn {
-		attributes |= attrTransactional
+		attributes |= recordbatch.AttrTransactional
 	}
 	be.PutUint16(b[21:], attributes)
 	be.PutUint32(b[23:], uint32(len(bs.recs)-1))
@@ -168,7 +192,7 @@ func (bs batchSpec) bytes() []byte {
 	be.PutUint16(b[51:], uint16(bs.producer.Epoch))
 	be.PutUint32(b[53:], uint32(bs.seq))
 	be.PutUint32(b[57:], uint32(len(bs.recs)))
-	sealBatch(b)
+	recordbatch.Seal(b)
 	return b
 }
 
@@ -275,30 +299,30 @@ func consumeBatches(t testing.TB, f Fetched, all []seen, position int64) ([]seen
 	ignored := map[int64]bool{}
 	aborted := f.Aborted
 	for rest := f.Bytes; len(rest) > 0; {
-		n := batchSize(rest)
-		if n == 0 || !validBatch(rest[:n]) {
+		n := recordbatch.Size(rest)
+		if n == 0 || !recordbatch.Valid(rest[:n]) {
 			t.Fatalf("read at %d gave bytes that are no batch", position)
 		}
-		b, p := parseBatch(rest), rest[:n]
+		b, p := recordbatch.Parse(rest), rest[:n]
 		rest = rest[n:]
-		if b.last() < position {
-			t.Fatalf("read at %d gave a batch that ends at %d", position, b.last())
+		if b.Last() < position {
+			t.Fatalf("read at %d gave a batch that ends at %d", position, b.Last())
 		}
-		for len(aborted) > 0 && aborted[0].FirstOffset <= b.last() {
+		for len(aborted) > 0 && aborted[0].FirstOffset <= b.Last() {
 			ignored[aborted[0].ProducerID] = true
 			aborted = aborted[1:]
 		}
 		from := position
-		position = b.last() + 1
-		if b.control() {
-			delete(ignored, b.producer.ID)
+		position = b.Last() + 1
+		if b.Control() {
+			delete(ignored, b.ProducerID)
 			continue
 		}
-		if b.transactional() && ignored[b.producer.ID] {
+		if b.Transactional() && ignored[b.ProducerID] {
 			continue
 		}
-		testkit.Must(t, eachRecord(b, p, func(r record) bool {
-			if r.offset >= from {
+		testkit.Must(t, recordbatch.Each(b, p, func(r recordbatch.RawRecord) bool {
+			if r.Offset >= from {
 				all = append(all, toSeen(r))
 			}
 			return true
@@ -307,15 +331,13 @@ func consumeBatches(t testing.TB, f Fetched, all []seen, position int64) ([]seen
 	return all, position
 }
 
-func toSeen(r record) seen {
-	v := seen{offset: r.offset, key: string(r.key), tombstone: r.tombstone}
-	_, n := binary.Varint(r.raw)
-	d := varints{p: r.raw[n+1:]}
-	d.next()
-	d.next()
-	d.bytes()
-	value, _ := d.bytes()
-	v.value = string(value)
+func toSeen(r recordbatch.RawRecord) seen {
+	v := seen{offset: r.Offset, key: string(r.Key), tombstone: r.Tombstone}
+	var whole kmsg.Record
+	if err := whole.ReadFrom(r.Raw); err != nil {
+		panic(err)
+	}
+	v.value = string(whole.Value)
 	return v
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -74,7 +75,7 @@ func TestErrorsOfRecordsAreBounded(t *testing.T) {
 	}
 	_, err := l.Append(rawBatch(compression.Zstd, count, records))
 	wantCode(t, err, CodeInvalidRecord)
-	if n := len(err.(*Error).Records); n != maxFaults || !strings.Contains(err.Error(), "due to 50000 record errors") || len(err.Error()) > 1000 {
+	if n := len(err.(*Error).Records); n != recordbatch.MaxFaults || !strings.Contains(err.Error(), "due to 50000 record errors") || len(err.Error()) > 1000 {
 		t.Errorf("%d records and %d bytes of text: %.200s", n, len(err.Error()), err)
 	}
 }

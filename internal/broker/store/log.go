@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // Log is a partition. All methods may be called concurrently.
@@ -87,7 +89,7 @@ func (l *Log) Append(batch []byte) (base int64, err error) {
 	return base, nil
 }
 
-func (l *Log) append(b batch, p []byte, now int64) (int64, error) {
+func (l *Log) append(b recordbatch.Head, p []byte, now int64) (int64, error) {
 	s := l.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,28 +105,28 @@ func (l *Log) append(b batch, p []byte, now int64) (int64, error) {
 	if err := s.makeRoom(headerSize + 4 + len(p)); err != nil {
 		return 0, err
 	}
-	b.base = l.end
-	setBase(p, b.base)
+	b.Base = l.end
+	recordbatch.SetBase(p, b.Base)
 	pos, err := s.wal.putBatch(l.id, p)
 	if err != nil {
 		return 0, s.fail(err)
 	}
 	l.appended(b, pos, headerSize+4+len(p), spanAppend)
 	l.updateProducer(b, now)
-	if b.transactional() {
-		s.txnPIDs[b.producer.ID].addBatch(l, b.base)
+	if b.Transactional() {
+		s.txnPIDs[b.ProducerID].addBatch(l, b.Base)
 	}
 	l.updateLastStable()
 	s.wakeSync()
-	return b.base, nil
+	return b.Base, nil
 }
 
 // appended adds a batch of the entry at pos to the index and advances the high watermark. The
 // caller holds the store's mu, and calls updateLastStable afterwards.
-func (l *Log) appended(b batch, pos int64, size int, kind spanKind) {
+func (l *Log) appended(b recordbatch.Head, pos int64, size int, kind spanKind) {
 	w := &l.s.wal
-	sp, grew := w.index.appended(l.id, pos, size, b.base, b.last(), b.maxTs, b.size, kind)
-	w.active.live.Add(int64(b.size))
+	sp, grew := w.index.appended(l.id, pos, size, b.Base, b.Last(), b.MaxTimestamp, b.Size, kind)
+	w.active.live.Add(int64(b.Size))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if grew {
@@ -132,8 +134,8 @@ func (l *Log) appended(b batch, pos int64, size int, kind spanKind) {
 	} else {
 		l.spans = append(l.spans, sp)
 	}
-	l.end = b.last() + 1
-	l.size += int64(b.size)
+	l.end = b.Last() + 1
+	l.size += int64(b.Size)
 }
 
 // updateLastStable computes the last stable offset. The caller holds the store's mu.

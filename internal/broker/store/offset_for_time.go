@@ -5,14 +5,16 @@ package store
 import (
 	"errors"
 	"math"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // OffsetForTime finds the first record with a timestamp (ms) of at least ts, and returns its
 // offset and timestamp, or -1, -1 if there is none. Control batches are ignored.
 func (l *Log) OffsetForTime(ts int64) (offset, timestamp int64, err error) {
 	offset, timestamp = -1, -1
-	err = l.searchTimes(ts, func(r record) bool {
-		offset, timestamp = r.offset, r.timestamp
+	err = l.searchTimes(ts, func(r recordbatch.RawRecord) bool {
+		offset, timestamp = r.Offset, r.Timestamp
 		return false
 	})
 	return offset, timestamp, err
@@ -28,9 +30,9 @@ func (l *Log) OffsetOfMaxTime() (offset, timestamp int64, err error) {
 	}
 	// The highest timestamp of a span may belong to a control batch: then search all records.
 	for _, least := range []int64{greatest, math.MinInt64} {
-		err = l.searchTimes(least, func(r record) bool {
-			if offset < 0 || r.timestamp > timestamp {
-				offset, timestamp = r.offset, r.timestamp
+		err = l.searchTimes(least, func(r recordbatch.RawRecord) bool {
+			if offset < 0 || r.Timestamp > timestamp {
+				offset, timestamp = r.Offset, r.Timestamp
 			}
 			return true
 		})
@@ -50,7 +52,7 @@ func (l *Log) readable() []span {
 
 // searchTimes calls fn for the records with timestamps of at least ts, in offset
 // order, until it returns false.
-func (l *Log) searchTimes(ts int64, fn func(record) bool) error {
+func (l *Log) searchTimes(ts int64, fn func(recordbatch.RawRecord) bool) error {
 	if err := l.s.Err(); err != nil {
 		return err
 	}
@@ -72,27 +74,27 @@ func (l *Log) searchTimes(ts int64, fn func(record) bool) error {
 	return nil
 }
 
-func (l *Log) searchSpan(sp span, start, ts int64, fn func(record) bool) (more bool, err error) {
+func (l *Log) searchSpan(sp span, start, ts int64, fn func(recordbatch.RawRecord) bool) (more bool, err error) {
 	batches, err := l.s.readBatches(l, sp)
 	if err != nil {
 		return false, err
 	}
 	more = true
 	for len(batches) > 0 && more {
-		b := parseBatch(batches)
-		p := batches[:b.size]
-		batches = batches[b.size:]
-		if b.control() || b.maxTs < ts {
+		b := recordbatch.Parse(batches)
+		p := batches[:b.Size]
+		batches = batches[b.Size:]
+		if b.Control() || b.MaxTimestamp < ts {
 			continue
 		}
-		err := eachRecord(b, p, func(r record) bool {
-			if r.timestamp >= ts && r.offset >= start {
+		err := recordbatch.Each(b, p, func(r recordbatch.RawRecord) bool {
+			if r.Timestamp >= ts && r.Offset >= start {
 				more = fn(r)
 			}
 			return more
 		})
 		if err != nil {
-			return false, errorf(CodeCorruptMessage, "read batch at offset %d of %s-%d: %w", b.base, l.topic.name, l.part, err)
+			return false, errorf(CodeCorruptMessage, "read batch at offset %d of %s-%d: %w", b.Base, l.topic.name, l.part, err)
 		}
 	}
 	return more, nil

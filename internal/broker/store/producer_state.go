@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // batchesToRetain is the number of recent batches per producer and partition for which
@@ -42,58 +44,58 @@ func (x *producerState) bumpEpoch(epoch int16) {
 // checkProducer applies the rules for idempotent and transactional producers. If the batch is a
 // duplicate, it returns true and the offset at which the batch was first appended. The caller
 // holds the store's mu.
-func (l *Log) checkProducer(b batch) (base int64, repeated bool, err error) {
-	if b.producer.ID < 0 {
+func (l *Log) checkProducer(b recordbatch.Head) (base int64, repeated bool, err error) {
+	if b.ProducerID < 0 {
 		return 0, false, nil
 	}
 	if err := l.s.checkTxnBatch(l, b); err != nil {
 		return 0, false, err
 	}
-	x := l.producers[b.producer.ID]
+	x := l.producers[b.ProducerID]
 	if x == nil {
 		return 0, false, l.s.makeRoomForProducer()
 	}
-	if b.producer.Epoch < x.epoch {
-		return 0, false, errorf(CodeInvalidProducerEpoch, "producer %d has epoch %d at %s-%d, not %d", b.producer.ID, x.epoch, l.topic.name, l.part, b.producer.Epoch)
+	if b.ProducerEpoch < x.epoch {
+		return 0, false, errorf(CodeInvalidProducerEpoch, "producer %d has epoch %d at %s-%d, not %d", b.ProducerID, x.epoch, l.topic.name, l.part, b.ProducerEpoch)
 	}
 	want := int32(0)
-	if b.producer.Epoch == x.epoch && x.n > 0 {
+	if b.ProducerEpoch == x.epoch && x.n > 0 {
 		for _, r := range x.recent[:x.n] {
-			if r.first == b.sequence && r.last == b.lastSequence() {
+			if r.first == b.Sequence && r.last == b.LastSequence() {
 				return r.base, true, nil
 			}
 		}
 		want = int32((int64(x.newest().last) + 1) & math.MaxInt32)
 	}
-	if b.sequence != want {
-		return 0, false, errorf(CodeOutOfOrderSequence, "producer %d epoch %d sent sequence %d to %s-%d, expected %d", b.producer.ID, b.producer.Epoch, b.sequence, l.topic.name, l.part, want)
+	if b.Sequence != want {
+		return 0, false, errorf(CodeOutOfOrderSequence, "producer %d epoch %d sent sequence %d to %s-%d, expected %d", b.ProducerID, b.ProducerEpoch, b.Sequence, l.topic.name, l.part, want)
 	}
 	return 0, false, nil
 }
 
 // updateProducer records an appended batch in the producer's state. The caller holds the
 // store's mu.
-func (l *Log) updateProducer(b batch, now int64) {
-	l.recordsEnd = b.last() + 1
-	if b.producer.ID < 0 {
+func (l *Log) updateProducer(b recordbatch.Head, now int64) {
+	l.recordsEnd = b.Last() + 1
+	if b.ProducerID < 0 {
 		return
 	}
-	x := l.producers[b.producer.ID]
+	x := l.producers[b.ProducerID]
 	if x == nil {
-		x = &producerState{epoch: b.producer.Epoch}
-		l.producers[b.producer.ID] = x
+		x = &producerState{epoch: b.ProducerEpoch}
+		l.producers[b.ProducerID] = x
 		l.s.producerCount++
 	}
-	x.bumpEpoch(b.producer.Epoch)
+	x.bumpEpoch(b.ProducerEpoch)
 	if x.n == batchesToRetain {
 		copy(x.recent[:], x.recent[1:])
 		x.n--
 	}
-	x.recent[x.n] = sentBatch{b.sequence, b.lastSequence(), b.base}
+	x.recent[x.n] = sentBatch{b.Sequence, b.LastSequence(), b.Base}
 	x.n++
 	x.lastAppend = now
-	if _, open := l.openTxns[b.producer.ID]; b.transactional() && !open {
-		l.openTxns[b.producer.ID] = b.base
+	if _, open := l.openTxns[b.ProducerID]; b.Transactional() && !open {
+		l.openTxns[b.ProducerID] = b.Base
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // readSpans limits the number of spans that one Read visits, and so the time it holds the
@@ -203,12 +205,12 @@ func pickFramed(w *window, region, dst []byte, start int) ([]byte, error) {
 				continue
 			}
 			p := e.body[4:]
-			if b := parseBatch(p); w.take(b.base, b.last(), len(p), len(dst)-start) {
+			if b := recordbatch.Parse(p); w.take(b.Base, b.Last(), len(p), len(dst)-start) {
 				dst = append(dst, p...)
 			}
 		case entryEnd:
 			grown, marker, found := markerIn(dst, e.body, w.log, w.from)
-			if found && w.take(marker, marker, markerSize, len(dst)-start) {
+			if found && w.take(marker, marker, recordbatch.MarkerSize, len(dst)-start) {
 				dst = grown
 			}
 		}
@@ -221,12 +223,12 @@ func pickRaw(w *window, dst []byte, n, start int) []byte {
 	rest := dst[n:]
 	dst = dst[:n]
 	for len(rest) > 0 {
-		b := parseBatch(rest)
-		if w.take(b.base, b.last(), b.size, len(dst)-start) {
+		b := recordbatch.Parse(rest)
+		if w.take(b.Base, b.Last(), b.Size, len(dst)-start) {
 			// Moves the batch towards the front of the same buffer.
-			dst = append(dst, rest[:b.size]...)
+			dst = append(dst, rest[:b.Size]...)
 		}
-		rest = rest[b.size:]
+		rest = rest[b.Size:]
 	}
 	return dst
 }

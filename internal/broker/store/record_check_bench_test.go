@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -55,14 +56,13 @@ func BenchmarkCheckRecords(b *testing.B) {
 			rs[i] = kv("key", string(make([]byte, size)))
 		}
 		p := plain(rs...)
-		head := parseBatch(p)
+		head := recordbatch.Parse(p)
 		for name, pass := range map[string]func() error{
 			"walk": func() error {
-				w := recordReader{p: p[batchHeaderSize:]}
-				_, err := w.readAll(head)
+				_, err := new(recordbatch.Checker).Check(head, p)
 				return err
 			},
-			"checksum": func() error { batchCRC(p); return nil },
+			"checksum": func() error { recordbatch.Valid(p); return nil },
 		} {
 			b.Run(fmt.Sprintf("%s/value=%d", name, size), func(b *testing.B) {
 				before := cpuTime(b)

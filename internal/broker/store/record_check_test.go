@@ -3,12 +3,17 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/connectd/connectd/internal/compression"
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -25,13 +30,10 @@ func raw(codec int, records ...string) []byte {
 // rawBatch returns a batch of count records, compressed with the codec.
 func rawBatch(codec, count int, records []byte) []byte {
 	spec := batchSpec{producer: Producer{-1, -1}, seq: -1, recs: make([]rec, count)}
-	b, err := compression.Compress(codec, spec.bytes()[:batchHeaderSize], records)
-	if err != nil {
-		panic(err)
-	}
+	b := append(spec.bytes()[:recordbatch.HeadSize], compress(codec, records)...)
 	b[22] = byte(codec)
-	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-batchLengthEnd))
-	sealBatch(b)
+	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-recordbatch.LengthEnd))
+	recordbatch.Seal(b)
 	return b
 }
 
@@ -94,12 +96,12 @@ func TestRecordsAreChecked(t *testing.T) {
 	}
 	missing := raw(compression.None, upToHeaders+"\x00", upToHeaders+"\x00")
 	missing[26], missing[60] = 0, 1 // the header declares one record
-	sealBatch(missing)
+	recordbatch.Seal(missing)
 	_, err := l.Append(missing)
 	wantCode(t, err, CodeInvalidRecord)
 	torn := raw(compression.Zstd, upToHeaders+"\x00")
-	torn[batchHeaderSize]++
-	sealBatch(torn)
+	torn[recordbatch.HeadSize]++
+	recordbatch.Seal(torn)
 	_, err = l.Append(torn)
 	wantCode(t, err, CodeCorruptMessage)
 }
@@ -113,5 +115,50 @@ func TestFirstRecordIsAlwaysChecked(t *testing.T) {
 	for _, batch := range [][]byte{raw(compression.None, good, bad), raw(compression.Gzip, bad)} {
 		_, err := l.Append(batch)
 		testkit.Must(t, err)
+	}
+}
+
+// TestOversizedBatchesGetMessageTooLarge expects the error code upon which Java clients split a
+// batch.
+func TestOversizedBatchesGetMessageTooLarge(t *testing.T) {
+	s := open(t, quiet(t.TempDir()))
+	l := topicOf(t, s, "t", 1, map[string]string{"cleanup.policy": "compact"})[0]
+	const size = compression.MaxSize
+	record := binary.AppendVarint(nil, size+11)
+	record = append(record, 0, 0, 0, 2, 'k')
+	record = binary.AppendVarint(record, size)
+	var out bytes.Buffer
+	w, err := zstd.NewWriter(&out, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
+	testkit.Must(t, err)
+	_, err = w.Write(record)
+	testkit.Must(t, err)
+	_, err = io.CopyN(w, zeros{}, size+1)
+	testkit.Must(t, err)
+	testkit.Must(t, w.Close())
+	p := append(rawBatch(compression.None, 1, nil), out.Bytes()...)
+	p[22] = compression.Zstd
+	binary.BigEndian.PutUint32(p[8:], uint32(len(p)-recordbatch.LengthEnd))
+	recordbatch.Seal(p)
+	_, err = l.Append(p)
+	wantCode(t, err, CodeMessageTooLarge)
+}
+
+type zeros struct{}
+
+func (zeros) Read(p []byte) (int, error) {
+	clear(p)
+	return len(p), nil
+}
+
+// TestCorruptCompressedRecords changes the codec's checksum after the records.
+func TestCorruptCompressedRecords(t *testing.T) {
+	s := open(t, quiet(t.TempDir()))
+	l := topicOf(t, s, "t", 1, map[string]string{"cleanup.policy": "compact"})[0]
+	for _, codec := range []int{compression.Gzip, compression.LZ4, compression.Zstd} {
+		p := raw(codec, upToHeaders+"\x00", upToHeaders+"\x00")
+		p[len(p)-5]++
+		recordbatch.Seal(p)
+		_, err := l.Append(p)
+		wantCode(t, err, CodeCorruptMessage)
 	}
 }

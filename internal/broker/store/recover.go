@@ -14,6 +14,8 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // Open opens or creates the log in o.Dir, repairs what a kill left behind and starts background
@@ -262,13 +264,13 @@ func (r *recovery) applyAppend(e entry) {
 	if l == nil {
 		return
 	}
-	b := parseBatch(e.body[4:])
+	b := recordbatch.Parse(e.body[4:])
 	l.appended(b, e.pos, headerSize+len(e.body), spanAppend)
 	l.updateProducer(b, r.s.nowMs())
-	if t := r.s.txnPIDs[b.producer.ID]; t != nil && b.transactional() {
+	if t := r.s.txnPIDs[b.ProducerID]; t != nil && b.Transactional() {
 		// Format 1 has no entry for the beginning of a transaction.
 		t.begin(r.s.nowMs())
-		t.addBatch(l, b.base)
+		t.addBatch(l, b.Base)
 	}
 	l.updateLastStable()
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // throttle limits background work to a number of bytes per second; nil does not limit it.
@@ -202,8 +203,8 @@ func (s *Store) readBatches(l *Log, sp span) ([]byte, error) {
 		return nil, s.fail(fmt.Errorf("read %s-%d at offset %d: got %d bytes, the index has %d", l.topic.name, l.part, sp.base, len(b), sp.bytes))
 	}
 	for rest := b; len(rest) > 0; {
-		n := batchSize(rest)
-		if n == 0 || !validBatch(rest[:n]) {
+		n := recordbatch.Size(rest)
+		if n == 0 || !recordbatch.Valid(rest[:n]) {
 			return nil, s.fail(fmt.Errorf("read %s-%d at offset %d: corrupt record batch", l.topic.name, l.part, sp.base))
 		}
 		rest = rest[n:]

@@ -2,7 +2,11 @@
 
 package store
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/connectd/connectd/internal/recordbatch"
+)
 
 // rewriteRecord is the body of a rewrite entry: it replaces the batches of one partition with
 // offsets in [From, To) by Batches, which may be empty. Offsets do not change. The entry is
@@ -31,12 +35,12 @@ func decodeRewrite(body []byte) (rewriteRecord, error) {
 	}
 	r.Batches = d.b
 	for rest := d.b; len(rest) > 0; {
-		n := batchSize(rest)
+		n := recordbatch.Size(rest)
 		if n == 0 {
 			return r, errShort
 		}
-		b := parseBatch(rest)
-		if b.lastDelta < 0 || b.base < r.From || b.last() >= r.To {
+		b := recordbatch.Parse(rest)
+		if b.LastDelta < 0 || b.Base < r.From || b.Last() >= r.To {
 			return r, errShort
 		}
 		rest = rest[n:]
@@ -79,11 +83,11 @@ func (l *Log) forgetAborted(r rewriteRecord) {
 	}
 	markers := map[int64]bool{}
 	for rest := r.Batches; len(rest) > 0; {
-		b := parseBatch(rest)
-		if b.control() {
-			markers[b.base] = true
+		b := recordbatch.Parse(rest)
+		if b.Control() {
+			markers[b.Base] = true
 		}
-		rest = rest[b.size:]
+		rest = rest[b.Size:]
 	}
 	l.aborted = slices.DeleteFunc(l.aborted, func(a AbortedTxn) bool {
 		return a.LastOffset >= r.From && a.LastOffset < r.To && !markers[a.LastOffset]

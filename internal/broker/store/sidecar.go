@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // A sidecar contains the spans of a sealed segment: a magic of 8 bytes including the version,
@@ -114,15 +116,15 @@ func (x *segmentIndex) add(e entry) error {
 	size := headerSize + len(e.body)
 	switch e.typ {
 	case entryAppend:
-		b := parseBatch(e.body[4:])
-		x.appended(binary.LittleEndian.Uint32(e.body), e.pos, size, b.base, b.last(), b.maxTs, b.size, spanAppend)
+		b := recordbatch.Parse(e.body[4:])
+		x.appended(binary.LittleEndian.Uint32(e.body), e.pos, size, b.Base, b.Last(), b.MaxTimestamp, b.Size, spanAppend)
 	case entryEnd:
 		r, err := decodeEnd(e.body)
 		if err != nil {
 			return fmt.Errorf("decode end entry at %d: %w", e.pos, err)
 		}
 		for _, p := range r.Parts {
-			x.appended(p.Log, e.pos, size, p.Marker, p.Marker, r.Timestamp, markerSize, spanFramed)
+			x.appended(p.Log, e.pos, size, p.Marker, p.Marker, r.Timestamp, recordbatch.MarkerSize, spanFramed)
 		}
 	case entryRewrite:
 		r, err := decodeRewrite(e.body)

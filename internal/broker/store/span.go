@@ -2,7 +2,11 @@
 
 package store
 
-import "math"
+import (
+	"math"
+
+	"github.com/connectd/connectd/internal/recordbatch"
+)
 
 // A span is a range of the log that contains batches of one partition in offset order. It never
 // crosses a segment boundary.
@@ -96,22 +100,22 @@ func (x *segmentIndex) appended(log uint32, pos int64, size int, base, last, max
 func (x *segmentIndex) rewritten(log uint32, pos int64, batches []byte) []span {
 	var made []span
 	for len(batches) > 0 {
-		b := parseBatch(batches)
-		batches = batches[b.size:]
+		b := recordbatch.Parse(batches)
+		batches = batches[b.Size:]
 		n := len(made)
-		if n > 0 && int(made[n-1].size)+b.size <= rewriteSpan && b.last()-made[n-1].base <= math.MaxUint32 {
+		if n > 0 && int(made[n-1].size)+b.Size <= rewriteSpan && b.Last()-made[n-1].base <= math.MaxUint32 {
 			s := &made[n-1]
-			s.size += uint32(b.size)
+			s.size += uint32(b.Size)
 			s.bytes = s.size
-			s.lastDelta = uint32(b.last() - s.base)
-			s.maxTs = max(s.maxTs, b.maxTs)
+			s.lastDelta = uint32(b.Last() - s.base)
+			s.maxTs = max(s.maxTs, b.MaxTimestamp)
 		} else {
 			made = append(made, span{
-				base: b.base, pos: pos, maxTs: b.maxTs, lastDelta: uint32(b.lastDelta),
-				size: uint32(b.size), bytes: uint32(b.size), kind: spanRewrite,
+				base: b.Base, pos: pos, maxTs: b.MaxTimestamp, lastDelta: uint32(b.LastDelta),
+				size: uint32(b.Size), bytes: uint32(b.Size), kind: spanRewrite,
 			})
 		}
-		pos += int64(b.size)
+		pos += int64(b.Size)
 	}
 	for _, s := range made {
 		x.spans = append(x.spans, logSpan{log, s})

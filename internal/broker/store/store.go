@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // Store is an open log directory. All methods may be called concurrently.
@@ -54,7 +56,7 @@ type Store struct {
 	// log order.
 	ending []*endOp
 
-	decompressor decompressor
+	checker recordbatch.Checker
 
 	cleanMu sync.Mutex // held during a round of retention and compaction
 	cleaned atomic.Int64

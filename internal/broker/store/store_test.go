@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -114,11 +115,11 @@ func TestReadStartsAndEndsWhereAsked(t *testing.T) {
 		}
 		first, n := int64(-1), 0
 		for rest := f.Bytes[4:]; len(rest) > 0; n++ {
-			b := parseBatch(rest)
+			b := recordbatch.Parse(rest)
 			if n == 0 {
-				first = b.base
+				first = b.Base
 			}
-			rest = rest[b.size:]
+			rest = rest[b.Size:]
 		}
 		if first != tt.first || n != tt.batches {
 			t.Errorf("read(%d, %d) gave %d batches from %d, want %d from %d", tt.offset, tt.max, n, first, tt.batches, tt.first)

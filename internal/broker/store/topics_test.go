@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/connectd/connectd/internal/recordbatch"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -90,13 +91,18 @@ func TestBadBatchesAreRefused(t *testing.T) {
 		{"two batches", func(b []byte) []byte { return append(b, b...) }, CodeInvalidRecord},
 		{"negative length", func(b []byte) []byte { b[8] = 0xff; return b }, CodeInvalidRecord},
 		{"flipped bit", func(b []byte) []byte { b[len(b)-2] ^= 1; return b }, CodeCorruptMessage},
-		{"no records", func(b []byte) []byte { b[60] = 0; sealBatch(b); return b }, CodeInvalidRecord},
-		{"wrong offset delta", func(b []byte) []byte { b[26] = 9; sealBatch(b); return b }, CodeInvalidRecord},
-		{"control batch", func(b []byte) []byte { b[22] |= attrControl; sealBatch(b); return b }, CodeInvalidRecord},
-		{"unknown compression", func(b []byte) []byte { b[22] |= 7; sealBatch(b); return b }, CodeCorruptMessage},
-		{"log append time", func(b []byte) []byte { b[22] |= attrLogAppendTime; sealBatch(b); return b }, CodeInvalidRecord},
-		{"producer without sequence", func(b []byte) []byte { b[53] = 0xff; sealBatch(b); return b }, CodeInvalidRecord},
-		{"transactional without producer", func(b []byte) []byte { b[43] = 0xff; b[22] |= attrTransactional; sealBatch(b); return b }, CodeInvalidRecord},
+		{"no records", func(b []byte) []byte { b[60] = 0; recordbatch.Seal(b); return b }, CodeInvalidRecord},
+		{"wrong offset delta", func(b []byte) []byte { b[26] = 9; recordbatch.Seal(b); return b }, CodeInvalidRecord},
+		{"control batch", func(b []byte) []byte { b[22] |= recordbatch.AttrControl; recordbatch.Seal(b); return b }, CodeInvalidRecord},
+		{"unknown compression", func(b []byte) []byte { b[22] |= 7; recordbatch.Seal(b); return b }, CodeCorruptMessage},
+		{"log append time", func(b []byte) []byte { b[22] |= recordbatch.AttrLogAppendTime; recordbatch.Seal(b); return b }, CodeInvalidRecord},
+		{"producer without sequence", func(b []byte) []byte { b[53] = 0xff; recordbatch.Seal(b); return b }, CodeInvalidRecord},
+		{"transactional without producer", func(b []byte) []byte {
+			b[43] = 0xff
+			b[22] |= recordbatch.AttrTransactional
+			recordbatch.Seal(b)
+			return b
+		}, CodeInvalidRecord},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			base, err := l.Append(tt.change(good.bytes()))

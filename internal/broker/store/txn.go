@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // txn is the state of a transactional id.
@@ -38,19 +40,19 @@ func (t *txn) begin(now int64) {
 
 // checkTxnBatch verifies that a batch of a transactional producer belongs to its open
 // transaction. The caller holds mu.
-func (s *Store) checkTxnBatch(l *Log, b batch) error {
-	t := s.txnPIDs[b.producer.ID]
+func (s *Store) checkTxnBatch(l *Log, b recordbatch.Head) error {
+	t := s.txnPIDs[b.ProducerID]
 	if t == nil {
-		if b.transactional() {
-			return errorf(CodeInvalidProducerID, "producer id %d belongs to no transactional id", b.producer.ID)
+		if b.Transactional() {
+			return errorf(CodeInvalidProducerID, "producer id %d belongs to no transactional id", b.ProducerID)
 		}
 		return nil
 	}
-	if b.producer.Epoch != t.Producer.Epoch {
-		return errorf(CodeInvalidProducerEpoch, "producer %d of transactional id %s has epoch %d, not %d", b.producer.ID, t.Name, t.Producer.Epoch, b.producer.Epoch)
+	if b.ProducerEpoch != t.Producer.Epoch {
+		return errorf(CodeInvalidProducerEpoch, "producer %d of transactional id %s has epoch %d, not %d", b.ProducerID, t.Name, t.Producer.Epoch, b.ProducerEpoch)
 	}
-	if !b.transactional() {
-		return errorf(CodeInvalidTxnState, "producer %d of transactional id %s sent a batch that is not transactional", b.producer.ID, t.Name)
+	if !b.Transactional() {
+		return errorf(CodeInvalidTxnState, "producer %d of transactional id %s sent a batch that is not transactional", b.ProducerID, t.Name)
 	}
 	if _, added := t.parts[l]; t.state != TxnOngoing || !added {
 		return errorf(CodeInvalidTxnState, "partition %s-%d is not part of an open transaction of %s", l.topic.name, l.part, t.Name)

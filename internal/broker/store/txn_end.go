@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // endRecord is the body of an end entry: the outcome of a transaction, the control batches for
@@ -96,7 +98,7 @@ func markerIn(dst, body []byte, log uint32, from int64) ([]byte, int64, bool) {
 			continue
 		}
 		p := Producer{int64(le.Uint64(body)), int16(le.Uint16(body[8:]))}
-		return appendMarker(dst, marker, int64(le.Uint64(body[11:])), p, body[10] != 0), marker, true
+		return recordbatch.AppendMarker(dst, marker, int64(le.Uint64(body[11:])), p.ID, p.Epoch, body[10] != 0), marker, true
 	}
 	return dst, 0, false
 }
@@ -163,7 +165,7 @@ func (s *Store) indexMarkers(r endRecord, pos int64, size int) {
 		if l == nil {
 			continue
 		}
-		l.appended(batch{base: p.Marker, size: markerSize, maxTs: r.Timestamp}, pos, size, spanFramed)
+		l.appended(recordbatch.Head{Base: p.Marker, Size: recordbatch.MarkerSize, MaxTimestamp: r.Timestamp}, pos, size, spanFramed)
 		l.updateLastStable()
 	}
 }

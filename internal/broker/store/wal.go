@@ -9,6 +9,8 @@ import (
 	"sort"
 	"sync"
 	"sync/atomic"
+
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 const (
@@ -58,7 +60,7 @@ func (w *wal) put(t entryType, body []byte) (int64, error) {
 func (w *wal) putBatch(log uint32, batch []byte) (int64, error) {
 	pos := w.end
 	n := len(w.buf)
-	head, rest := batch[:batchCRCEnd], batch[batchCRCEnd:]
+	head, rest := batch[:recordbatch.CRCEnd], batch[recordbatch.CRCEnd:]
 	direct := len(rest) >= directBytes
 	room := headerSize + 4 + len(batch)
 	if direct {

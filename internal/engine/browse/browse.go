@@ -18,6 +18,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/recordbatch"
 )
 
 // Limits of a request.
@@ -272,7 +273,7 @@ func (b *browser) exhausted(ctx context.Context) bool {
 
 // take is match for a run that may have an error. A batch that is too large is shown as one record that says so.
 func (b *browser) take(ctx context.Context, run *kafka.Run, to int64, enough int) (found []Record, next int64, err error) {
-	var large *kafka.BatchTooLargeError
+	var large *recordbatch.BatchTooLargeError
 	switch {
 	case errors.As(run.Err, &large):
 		b.bytes += maxBatch
