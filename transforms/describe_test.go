@@ -9,6 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/transforms/internal/steptest"
 )
 
 // describeCase is a step, its input and the state that users see. Lines of input are a time, a key and a value.
@@ -22,16 +23,16 @@ type describeCase struct {
 }
 
 func (c *describeCase) run(t *testing.T) {
-	step := connecttest.NewStep(mustBuild(t, c.name, c.props))
+	step := connecttest.NewStep(plugins.MustBuild(t, c.name, c.props))
 	for _, line := range c.input {
 		parts := strings.SplitN(line, " ", 3)
-		r := rec(t, parts[1], parts[2])
+		r := steptest.Record(t, parts[1], parts[2])
 		r.Timestamp = connecttest.Parse(t, parts[0]).Int()
 		if _, err := step.Apply(r); err != nil {
 			t.Fatal(err)
 		}
 	}
-	d := connect.DeclarationOf(mustBuild(t, c.name, c.props))
+	d := connect.DeclarationOf(plugins.MustBuild(t, c.name, c.props))
 	got, err := step.State.Describe(d)
 	if err != nil || !slices.Equal(got, c.want) {
 		t.Errorf("%s %v: the state is %v\n%s\nwant\n%s", c.name, c.props, err, strings.Join(got, "\n"), strings.Join(c.want, "\n"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/transforms/internal/steptest"
 )
 
 // firstRead records the first key that a transform reads.
@@ -44,8 +45,8 @@ func TestPrefetchedKeysAreThoseThatAreRead(t *testing.T) {
 		{name: "stream", step: "Join", config: props{"with": "users", "within": "3s", "value": "left"}, unknown: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			tr := mustBuild(t, c.step, c.config)
-			r := rec(t, `"u1"`, `{"type": "order", "user": 7, "id": "i1"}`)
+			tr := plugins.MustBuild(t, c.step, c.config)
+			r := steptest.Record(t, `"u1"`, `{"type": "order", "user": 7, "id": "i1"}`)
 			r.Timestamp = 1700000001234
 			key := connect.DeclarationOf(tr).AppendStateKey([]byte("before"), &r)
 			if key = key[len("before"):]; c.unknown != (len(key) == 0) {
@@ -61,7 +62,7 @@ func TestPrefetchedKeysAreThoseThatAreRead(t *testing.T) {
 			if string(s.key) != string(key) {
 				t.Errorf("the step reads %q and has announced %q", s.key, key)
 			}
-			null := rec(t, `null`, `null`)
+			null := steptest.Record(t, `null`, `null`)
 			if key := connect.DeclarationOf(tr).AppendStateKey(nil, &null); len(key) > 0 {
 				t.Errorf("a record without a group has the key %q", key)
 			}

@@ -18,10 +18,10 @@ func TestRemovedOptions(t *testing.T) {
 		{"ExtractNewRecordState", "drop.tombstones", "delete.tombstone.handling.mode", "drop"},
 		{"ExtractNewRecordState", "delete.handling.mode", "delete.tombstone.handling.mode", "rewrite"},
 	} {
-		if got := configErrors(c.plugin, props{c.removed: c.value}); !strings.Contains(got, "use "+c.replacement) || strings.Count(got, c.removed) != 1 {
+		if got := plugins.ConfigErrors(c.plugin, props{c.removed: c.value}); !strings.Contains(got, "use "+c.replacement) || strings.Count(got, c.removed) != 1 {
 			t.Errorf("%s with %s: %q", c.plugin, c.removed, got)
 		}
-		if got := configErrors(c.plugin, props{c.removed: c.value, c.replacement: c.value}); got != "" {
+		if got := plugins.ConfigErrors(c.plugin, props{c.removed: c.value, c.replacement: c.value}); got != "" {
 			t.Errorf("%s with %s and %s: %q", c.plugin, c.removed, c.replacement, got)
 		}
 	}

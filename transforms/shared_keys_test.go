@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/transforms/internal/steptest"
 )
 
 var update = flag.Bool("update", false, "write the table of shared keys")
@@ -61,7 +62,7 @@ func TestAllStatefulStepsAreInTheTable(t *testing.T) {
 	var listed []string
 	for _, s := range statefulSteps {
 		listed = append(listed, s.name)
-		if _, ok := mustBuild(t, s.name, s.config).(connect.Stateful); !ok {
+		if _, ok := plugins.MustBuild(t, s.name, s.config).(connect.Stateful); !ok {
 			t.Errorf("%s has no state", s.name)
 		}
 	}
@@ -74,7 +75,7 @@ func TestAllStatefulStepsAreInTheTable(t *testing.T) {
 
 // TestSharedKeys checks which of the shared keys each step has, and that streams.md says the same.
 func TestSharedKeys(t *testing.T) {
-	list := connect.Plugins{Transforms: Plugins()}
+	list := connect.Plugins{Transforms: plugins}
 	header, line := "| |", "|---|"
 	rows := make([]string, len(sharedKeys))
 	for i, key := range sharedKeys {
@@ -114,7 +115,7 @@ func defaultOf(k *connect.ConfigKey) string {
 
 // Each duration can be set with a unit, and with or without .ms in its name.
 func TestSharedDurations(t *testing.T) {
-	list := connect.Plugins{Transforms: Plugins()}
+	list := connect.Plugins{Transforms: plugins}
 	for _, key := range []string{"grace", "future.max", "idle", "close.idle"} {
 		forEachStep(t, key, func(t *testing.T, name string, config props) {
 			for text, want := range map[string]int64{"3s": 3000, "5m": 300_000, "1h": 3_600_000, "7d": 604_800_000, "1500": 1500} {
@@ -125,7 +126,7 @@ func TestSharedDurations(t *testing.T) {
 					}
 				}
 			}
-			if got := configErrors(name, with(config, key+"=3 weeks")); !strings.Contains(got, "Invalid value 3 weeks for configuration "+key+".ms") {
+			if got := plugins.ConfigErrors(name, with(config, key+"=3 weeks")); !strings.Contains(got, "Invalid value 3 weeks for configuration "+key+".ms") {
 				t.Errorf("3 weeks: %s", got)
 			}
 		})
@@ -133,7 +134,7 @@ func TestSharedDurations(t *testing.T) {
 }
 
 func TestMisspeltSharedKeys(t *testing.T) {
-	list := connect.Plugins{Transforms: Plugins()}
+	list := connect.Plugins{Transforms: plugins}
 	for wrong, key := range map[string]string{
 		"group_by": "group.by", "gruop.by": "group.by", "timestamp.feild": "timestamp.field", "timestampformat": "timestamp.format", "timezone": "",
 		"grase": "grace", "graceMs": "grace.ms", "lat": "late", "futur.max": "future.max", "nul.key": "null.key", "null.keys": "null.key", "idel.ms": "idle.ms", "close.idel": "close.idle",
@@ -154,10 +155,10 @@ func TestGroupByTwice(t *testing.T) {
 			continue
 		}
 		want := fmt.Sprintf("Invalid value %s for configuration %s: is an older name for group.by, and both are set (remove %[2]s)", value, alias)
-		if got := configErrors(s.name, with(s.config, s.alias, "group.by=value.a")); got != want {
+		if got := plugins.ConfigErrors(s.name, with(s.config, s.alias, "group.by=value.a")); got != want {
 			t.Errorf("%s: %q, want %q", s.name, got, want)
 		}
-		if got := configErrors(s.name, with(s.config, s.alias)); got != "" {
+		if got := plugins.ConfigErrors(s.name, with(s.config, s.alias)); got != "" {
 			t.Errorf("%s with %s: %s", s.name, s.alias, got)
 		}
 	}
@@ -167,7 +168,7 @@ func TestGroupByTwice(t *testing.T) {
 const anyInput = `{"n":2,"g":%s,"at":"2026-01-01 00:00:00","type":"order","order_id":1}`
 
 func inputAt(t *testing.T, group string, ts int64) connect.Record {
-	r := rec(t, group, fmt.Sprintf(anyInput, group))
+	r := steptest.Record(t, group, fmt.Sprintf(anyInput, group))
 	r.Timestamp = ts
 	return r
 }
@@ -179,12 +180,12 @@ func TestNullKey(t *testing.T) {
 			if name == "CartJoin" && by != "key" {
 				by += " " // a plain field has messages of its own
 			}
-			refusing := connecttest.NewStep(mustBuild(t, name, with(config, "null.key=error")))
-			if got := apply(refusing, inputAt(t, "null", 1000)); !strings.HasSuffix(got, ": the record has no key to group by") && !strings.HasSuffix(by, " ") || !strings.HasPrefix(got, "error: ") {
+			refusing := connecttest.NewStep(plugins.MustBuild(t, name, with(config, "null.key=error")))
+			if got := steptest.Apply(refusing, inputAt(t, "null", 1000)); !strings.HasSuffix(got, ": the record has no key to group by") && !strings.HasSuffix(by, " ") || !strings.HasPrefix(got, "error: ") {
 				t.Errorf("group.by=%s null.key=error: %s", by, got)
 			}
-			dropping := connecttest.NewStep(mustBuild(t, name, with(config, "null.key=drop")))
-			if got := apply(dropping, inputAt(t, "null", 1000)); got != "" || dropping.Dropped["records_without_key"] != 1 {
+			dropping := connecttest.NewStep(plugins.MustBuild(t, name, with(config, "null.key=drop")))
+			if got := steptest.Apply(dropping, inputAt(t, "null", 1000)); got != "" || dropping.Dropped["records_without_key"] != 1 {
 				t.Errorf("group.by=%s null.key=drop: %q, reported %v", by, got, dropping.Dropped)
 			}
 		}
@@ -194,9 +195,9 @@ func TestNullKey(t *testing.T) {
 func TestRecordsFromTheFuture(t *testing.T) {
 	const now, hour = int64(1_700_000_000_000), int64(3_600_000)
 	run := func(t *testing.T, name string, config props) (string, *connecttest.Step) {
-		step := connecttest.NewStep(mustBuild(t, name, config))
+		step := connecttest.NewStep(plugins.MustBuild(t, name, config))
 		step.ReadAt = now
-		return apply(step, inputAt(t, `"a"`, now+2*hour)), step
+		return steptest.Apply(step, inputAt(t, `"a"`, now+2*hour)), step
 	}
 	forEachStep(t, "future.max", func(t *testing.T, name string, config props) {
 		if got, step := run(t, name, config); got != "" || step.Dropped["future_records"] != 1 || step.State.StreamTime() > now {
@@ -213,9 +214,9 @@ func TestRecordsFromTheFuture(t *testing.T) {
 
 func TestLateRecords(t *testing.T) {
 	run := func(t *testing.T, name string, config props) (string, *connecttest.Step) {
-		step := connecttest.NewStep(mustBuild(t, name, config))
-		apply(step, inputAt(t, `"a"`, 100_000))
-		return apply(step, inputAt(t, `"a"`, 50_000)), step
+		step := connecttest.NewStep(plugins.MustBuild(t, name, config))
+		steptest.Apply(step, inputAt(t, `"a"`, 100_000))
+		return steptest.Apply(step, inputAt(t, `"a"`, 50_000)), step
 	}
 	forEachStep(t, "late", func(t *testing.T, name string, config props) {
 		if got, step := run(t, name, with(config, "grace=0s")); got != "" || step.Late != 1 || step.Dropped["late_records"] != 1 {
@@ -233,19 +234,19 @@ func TestLateRecords(t *testing.T) {
 func TestTimesOfAField(t *testing.T) {
 	forEachStep(t, "timestamp.field", func(t *testing.T, name string, config props) {
 		for zone, want := range map[string]int64{"UTC": 1767225600000, "Europe/Berlin": 1767222000000} {
-			step := connecttest.NewStep(mustBuild(t, name, with(config, "timestamp.field=at", "timestamp.format=yyyy-MM-dd HH:mm:ss", "timestamp.zone="+zone)))
-			if got := apply(step, inputAt(t, `"a"`, 1000)); strings.HasPrefix(got, "error") || step.State.StreamTime() != want {
+			step := connecttest.NewStep(plugins.MustBuild(t, name, with(config, "timestamp.field=at", "timestamp.format=yyyy-MM-dd HH:mm:ss", "timestamp.zone="+zone)))
+			if got := steptest.Apply(step, inputAt(t, `"a"`, 1000)); strings.HasPrefix(got, "error") || step.State.StreamTime() != want {
 				t.Errorf("%s: %q, stream time %d, want %d", zone, got, step.State.StreamTime(), want)
 			}
 		}
-		step := connecttest.NewStep(mustBuild(t, name, with(config, "timestamp.field=missing")))
-		if got := apply(step, inputAt(t, `"a"`, 1000)); !strings.HasSuffix(got, ": timestamp field missing: the field is null or missing") {
+		step := connecttest.NewStep(plugins.MustBuild(t, name, with(config, "timestamp.field=missing")))
+		if got := steptest.Apply(step, inputAt(t, `"a"`, 1000)); !strings.HasSuffix(got, ": timestamp field missing: the field is null or missing") {
 			t.Errorf("without the field: %s", got)
 		}
-		if got := configErrors(name, with(config, "timestamp.format=epoch_s")); !strings.Contains(got, "needs timestamp.field") {
+		if got := plugins.ConfigErrors(name, with(config, "timestamp.format=epoch_s")); !strings.Contains(got, "needs timestamp.field") {
 			t.Errorf("a format alone: %q", got)
 		}
-		if got := configErrors(name, with(config, "timestamp.zone=Europe/Berlni", "timestamp.field=at")); !strings.Contains(got, "timestamp.zone") {
+		if got := plugins.ConfigErrors(name, with(config, "timestamp.zone=Europe/Berlni", "timestamp.field=at")); !strings.Contains(got, "timestamp.zone") {
 			t.Errorf("an unknown zone: %q", got)
 		}
 	})
@@ -256,20 +257,20 @@ func TestTimesOfAField(t *testing.T) {
 func TestRecordsAfterCloseIdle(t *testing.T) {
 	least := map[string]int64{"Window": 100, "Join": 100, "Match": 1000, "Distinct": 2000, "Hold": 1000, "StatefulMap": 1000}
 	forEachStep(t, "close.idle", func(t *testing.T, name string, config props) {
-		if got := configErrors(name, with(config, fmt.Sprint("close.idle=", least[name]-1))); !strings.Contains(got, "close.idle.ms") {
+		if got := plugins.ConfigErrors(name, with(config, fmt.Sprint("close.idle=", least[name]-1))); !strings.Contains(got, "close.idle.ms") {
 			t.Errorf("less than %d ms: %q", least[name], got)
 		}
 		config = with(config, fmt.Sprint("close.idle=", least[name]))
-		tr := mustBuild(t, name, config)
+		tr := plugins.MustBuild(t, name, config)
 		if got := connect.DeclarationOf(tr).CloseAfter; got != least[name] {
 			t.Errorf("it closes after %d", got)
 		}
 		step := connecttest.NewStep(tr)
-		first := apply(step, inputAt(t, `"a"`, 100_000))
+		first := steptest.Apply(step, inputAt(t, `"a"`, 100_000))
 		for step.State.Timers() > 0 {
 			step.State.Advance(step.State.StreamTime() + 1)
 		}
-		if next := apply(step, inputAt(t, `"a"`, 100_000+max(least[name], 1000)+1)); strings.HasPrefix(next, "error") || step.Late > 0 || name != "Window" && next != first {
+		if next := steptest.Apply(step, inputAt(t, `"a"`, 100_000+max(least[name], 1000)+1)); strings.HasPrefix(next, "error") || step.Late > 0 || name != "Window" && next != first {
 			t.Errorf("the first record gives %q, the next %q, %d late", first, next, step.Late)
 		}
 		if step.State.Timers() == 0 {

@@ -7,8 +7,18 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/transforms/cartjoin"
+	"github.com/connectd/connectd/transforms/debezium"
+	"github.com/connectd/connectd/transforms/distinct"
+	"github.com/connectd/connectd/transforms/filter"
+	"github.com/connectd/connectd/transforms/hold"
 	"github.com/connectd/connectd/transforms/join"
+	"github.com/connectd/connectd/transforms/mapper"
 	"github.com/connectd/connectd/transforms/match"
+	"github.com/connectd/connectd/transforms/repartition"
+	"github.com/connectd/connectd/transforms/route"
+	"github.com/connectd/connectd/transforms/smt"
+	"github.com/connectd/connectd/transforms/statefulmap"
+	"github.com/connectd/connectd/transforms/validate"
 	"github.com/connectd/connectd/transforms/window"
 )
 
@@ -16,41 +26,20 @@ import (
 func Plugins() []connect.TransformPlugin {
 	return slices.Concat([]connect.TransformPlugin{
 		cartjoin.Plugin(),
-		distinctPlugin(),
-		filterPlugin(),
-		holdPlugin(),
+		distinct.Plugin(),
+		filter.Plugin(),
+		hold.Plugin(),
 		join.Plugin(),
-		mapPlugin(),
+		mapper.Plugin(),
 		match.Plugin(),
-		regexRouterPlugin(),
-		repartitionPlugin(),
-		routePlugin(),
-		statefulMapPlugin(),
-		validatePlugin(),
+		smt.RegexRouter(),
+		repartition.Plugin(),
+		route.Plugin(),
+		statefulmap.Plugin(),
+		validate.Plugin(),
 		window.Plugin(),
-	}, kafkaPlugins(), debeziumPlugins())
-}
-
-// kafkaPlugins returns the transforms of Kafka Connect, except Filter and RegexRouter.
-func kafkaPlugins() []connect.TransformPlugin {
-	return slices.Concat(
-		castPlugins(), extractFieldPlugins(), flattenPlugins(), headerFromPlugins(), hoistFieldPlugins(), insertFieldPlugins(), maskFieldPlugins(),
-		replaceFieldPlugins(), setSchemaMetadataPlugins(), timestampConverterPlugins(),
-		[]connect.TransformPlugin{dropHeadersPlugin(), insertHeaderPlugin(), timestampRouterPlugin(), valueToKeyPlugin()},
-	)
-}
-
-// debeziumPlugins returns the transforms of Debezium. Its Filter must come after that of Kafka
-// Connect, which is the one that the simple name Filter refers to.
-func debeziumPlugins() []connect.TransformPlugin {
-	return append(byTablePlugins(), changedFieldsPlugin(), contentRouterPlugin(), debeziumFilterPlugin(), decodeMessagePlugin(), headerToValuePlugin(), outboxPlugin(), unwrapPlugin())
+	}, smt.Plugins(), debezium.Plugins())
 }
 
 // Predicates returns all predicates.
-func Predicates() []connect.PredicatePlugin {
-	return []connect.PredicatePlugin{
-		hasHeaderKeyPlugin(),
-		recordIsTombstonePlugin(),
-		topicNameMatchesPlugin(),
-	}
-}
+func Predicates() []connect.PredicatePlugin { return smt.Predicates() }

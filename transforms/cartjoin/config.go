@@ -4,7 +4,7 @@ package cartjoin
 
 import (
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // Values of payment.before.order.

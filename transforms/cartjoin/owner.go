@@ -8,7 +8,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
 	"github.com/connectd/connectd/internal/statecodec"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // owners finds the owner of the cart that an event belongs to: a field of the value, which is the usual

@@ -3,13 +3,15 @@
 package join
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
 	"github.com/connectd/connectd/internal/statecodec"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/exprstep"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // joiner is the transform. All that it keeps across records is in state.
@@ -55,20 +57,16 @@ func newJoin(t connect.TransformContext) (connect.Transform, error) {
 	if !c.IsNull("within.ms") {
 		j.before, j.after = c.Int64("within.ms"), c.Int64("within.ms")
 	}
-	for _, p := range []struct {
-		name  string
-		to    **expr.Program
-		extra []string
-	}{{"left", &j.isLeft, nil}, {"right", &j.isRight, nil}, {"on", &j.on, nil}, {"with.on", &j.withOn, nil}, {"value", &j.value, []string{"left", "right"}}} {
-		if c.IsNull(p.name) {
-			continue
-		}
-		var err error
-		if *p.to, err = expr.Compile(c.String(p.name), p.extra...); err != nil {
-			return nil, fmt.Errorf("configure %s: %w", p.name, err)
-		}
+	err := cmp.Or(
+		exprstep.Compile(&j.isLeft, c, "left"),
+		exprstep.Compile(&j.isRight, c, "right"),
+		exprstep.Compile(&j.on, c, "on"),
+		exprstep.Compile(&j.withOn, c, "with.on"),
+		exprstep.Compile(&j.value, c, "value", "left", "right"),
+	)
+	if err != nil {
+		return nil, err
 	}
-	var err error
 	if j.Reader, err = grouped.NewReader(t, "join"); err != nil {
 		return nil, err
 	}
@@ -95,57 +93,11 @@ func (j *joiner) StateSpec() connect.StateSpec {
 	}
 }
 
-// groupedBy returns on for a stream with a table: the table has its rows by what on refers to. In other joins the
-// records of the right side would have to be repartitioned as well.
-func (j *joiner) groupedBy() string {
-	if j.as != asTable || j.input != asStream || j.on == nil || j.withOn != nil || !j.Group.ByRecordKey() {
-		return ""
-	}
-	if f := j.on.Fields(); len(f) == 1 && f[0] == j.on.Source() {
-		return "value." + f[0]
-	}
-	return j.on.Source()
-}
-
 func source(p *expr.Program) string {
 	if p == nil {
 		return ""
 	}
 	return p.Source()
-}
-
-// sideInputs is the topic of the right side.
-func (j *joiner) sideInputs() []connect.SideInput {
-	if j.config.IsNull("with") {
-		return nil
-	}
-	converters := map[string]string{}
-	for key, value := range j.config.WithPrefix("with.") {
-		if strings.HasPrefix(key, "key.converter") || strings.HasPrefix(key, "value.converter") {
-			converters[key] = value
-		}
-	}
-	return []connect.SideInput{{
-		Topic: j.config.String("with"), Table: j.as != asStream, Everywhere: j.as == asGlobal, IdleAfter: j.config.Int64("idle.ms"), Converters: converters,
-		Apply: j.applyRight,
-	}}
-}
-
-// Declare implements connect.Declarer.
-func (j *joiner) Declare() connect.Declaration {
-	declared := connect.Declaration{
-		SideInputs:     j.sideInputs(),
-		GroupedBy:      j.groupedBy(),
-		AppendStateKey: j.appendStateKey,
-		CloseAfter:     j.CloseIdle,
-		Explanation:    j.explain(),
-		DescribeState:  j.describeState,
-		StateKeys:      j.stateKeys,
-	}
-	if j.holds() {
-		declared.Release = j.release
-	}
-	return declared
 }
 
 // Apply handles a record of the left side, or of both if they come in one stream.
@@ -206,14 +158,6 @@ func (j *joiner) OnTimer(c *connect.Context, _ int64, key []byte, emit connect.E
 		return j.waited(c, key, emit)
 	}
 	return j.expire(c, key, false, emit)
-}
-
-// holds reports whether records wait for a match that the result does not need, or for a table.
-func (j *joiner) holds() bool {
-	if j.as == asStream {
-		return j.pads(left) || j.pads(right)
-	}
-	return j.input == asStream && j.Grace > 0
 }
 
 // release ends the wait. Records that have met another one stay, and can meet more.

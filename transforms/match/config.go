@@ -11,8 +11,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
-	"github.com/connectd/connectd/transforms/grouped"
-	"github.com/connectd/connectd/transforms/rulesplit"
+	"github.com/connectd/connectd/transforms/internal/grouped"
+	"github.com/connectd/connectd/transforms/internal/rulesplit"
+	"github.com/connectd/connectd/transforms/internal/setting"
 )
 
 // Values of settings.
@@ -35,7 +36,7 @@ const (
 var config = connect.Define(grouped.Keys(
 	connect.StringKey("define", "",
 		"The conditions that the pattern consists of, separated by semicolons: failed=!value.ok; passed=value.ok. A condition sees the events that the match has taken so far under their names.").
-		Require().Validate(checkDefine).High(),
+		Require().Validate(setting.Parses(parseDefine)).High(),
 	connect.StringKey("pattern", "",
 		"Names of conditions in the order of their events: a b? c{2,} (d|e) !f. Quantifiers are ?, *, +, {2}, {2,} and {2,5}; !f is an event that must not occur.").
 		Require().Validate(connect.NonEmpty).High(),
@@ -112,14 +113,6 @@ func namesOf(all []definition) []string {
 		names[i] = d.name
 	}
 	return names
-}
-
-func checkDefine(v any) (rule, hint string) {
-	text, _ := v.(string)
-	if _, err := parseDefine(text); err != nil {
-		return err.Error(), ""
-	}
-	return "", ""
 }
 
 func checkSkip(v any) (rule, hint string) {

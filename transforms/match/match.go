@@ -12,7 +12,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
 	"github.com/connectd/connectd/internal/statecodec"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // maxPartials bounds the partial matches of a group. Their number grows fast with
@@ -125,18 +125,6 @@ func (m *matcher) StateSpec() connect.StateSpec {
 type event struct {
 	id     []byte // of the group
 	record *connect.Record
-}
-
-// Declare implements connect.Declarer.
-func (m *matcher) Declare() connect.Declaration {
-	return connect.Declaration{
-		GroupedBy:     m.GroupedBy(),
-		CloseAfter:    m.CloseIdle,
-		Release:       m.release, // even without a grace, records are held back after a Repartition
-		Explanation:   m.explain(),
-		DescribeState: m.describeState,
-		StateKeys:     m.stateKeys,
-	}
 }
 
 // Apply matches the record, or lets it wait for earlier ones.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
-	"github.com/connectd/connectd/transforms/rulesplit"
+	"github.com/connectd/connectd/transforms/internal/rulesplit"
 )
 
 // accumulator is what is kept of one aggregate in one window: a number and a value, whose

@@ -9,7 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // Values of settings.

@@ -6,7 +6,7 @@ import (
 	"hash/maphash"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // session windows hold records of a group that are not further apart than gap. Start and end are

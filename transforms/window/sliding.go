@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // tagItems begins the keys of records that sliding windows may still need. No window's key

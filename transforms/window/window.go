@@ -9,7 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/expr"
-	"github.com/connectd/connectd/transforms/grouped"
+	"github.com/connectd/connectd/transforms/internal/grouped"
 )
 
 // window is the transform. All that it keeps across records is in state; its fields are
@@ -135,22 +135,6 @@ func isOrdered(k kind) bool {
 		return true
 	}
 	return false
-}
-
-// Declare implements connect.Declarer.
-func (w *window) Declare() connect.Declaration {
-	declared := connect.Declaration{
-		GroupedBy:      w.GroupedBy(),
-		AppendStateKey: w.appendStateKey,
-		CloseAfter:     w.CloseIdle,
-		Explanation:    w.explain(),
-		DescribeState:  w.describeState,
-		StateKeys:      w.stateKeys,
-	}
-	if w.finals { // final rows wait for the end of their window
-		declared.Release = w.release
-	}
-	return declared
 }
 
 // Apply adds the record to its windows.
