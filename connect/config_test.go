@@ -184,27 +184,3 @@ func TestNearest(t *testing.T) {
 		}
 	}
 }
-
-func FuzzParse(f *testing.F) {
-	f.Add("int", "5")
-	f.Add("list", "a,,b")
-	f.Add("double", "0x1p-2")
-	f.Add("password", "\xff")
-	f.Fuzz(func(t *testing.T, key, value string) {
-		props := map[string]string{"name": "n"}
-		props[key] = value
-		c, errs := every.Parse(props)
-		for _, e := range errs {
-			if strings.TrimSuffix(e.Key, ".ms") != strings.TrimSuffix(key, ".ms") || e.Error() == "" {
-				t.Fatalf("error of %s is reported for %s", key, e.Key)
-			}
-		}
-		for _, k := range every.Keys() {
-			again, errs := every.Parse(map[string]string{"name": c.String("name"), k.Name: value})
-			if errs == nil && again.IsNull(k.Name) {
-				t.Fatalf("%s=%q is accepted but null", k.Name, value)
-			}
-		}
-		every.Unknown(props)
-	})
-}

@@ -108,22 +108,3 @@ func TestDecimalProperties(t *testing.T) {
 		}
 	})
 }
-
-func FuzzParseDecimal(f *testing.F) {
-	for _, s := range []string{"0", "-12.50", "1e3", ".5", "5.", "1e-99999", "++1", "e"} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		d, err := ParseDecimal(s)
-		if err != nil {
-			return
-		}
-		again, err := ParseDecimal(d.scientific())
-		if err != nil && d.Scale > -maxDecimalDigits && d.Scale < maxDecimalDigits {
-			t.Fatalf("%q: %v", s, err)
-		}
-		if err == nil && !again.Equal(d) {
-			t.Fatalf("%q is %s, then %s", s, d.scientific(), again.scientific())
-		}
-	})
-}

@@ -3,16 +3,14 @@
 package house
 
 import (
-	"slices"
 	"strings"
 	"testing"
 )
 
-// TestFuzzTargetsCheckTheirCost keeps a target from passing an input that takes gigabytes. Package connect cannot import
-// testkit.
+// TestFuzzTargetsCheckTheirCost keeps a target from passing an input that takes gigabytes.
 func TestFuzzTargetsCheckTheirCost(t *testing.T) {
 	for _, s := range sources(t) {
-		if slices.Contains([]string{"connect", "test/house"}, s.dir()) {
+		if s.dir() == "test/house" {
 			continue
 		}
 		if strings.Count(s.text, "f.Fuzz(") > strings.Count(s.text, "defer testkit.Bounded(") {
