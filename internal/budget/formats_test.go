@@ -19,6 +19,7 @@ import (
 	"github.com/connectd/connectd/internal/format/protobuf"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -99,7 +100,7 @@ type bench struct {
 }
 
 func newBench(t testing.TB) *bench {
-	registry, err := server.New(testkit.Deadline(t), server.Options{Store: server.NewMemoryStore()})
+	registry, err := server.New(testkit.Deadline(t), server.Options{Store: registrytest.NewMemoryStore()})
 	testkit.Must(t, err)
 	listener := httptest.NewServer(registry)
 	t.Cleanup(listener.Close)

@@ -21,6 +21,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -32,7 +33,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // registry serves an embedded registry, wrapped in wrap unless that is nil.
 func testRegistry(t testing.TB, wrap func(http.Handler) http.Handler) *httptest.Server {
 	t.Helper()
-	s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore()})
+	s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -328,7 +329,7 @@ func TestInvalidSettings(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
-	s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore()})
+	s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore()})
 	if err != nil {
 		t.Fatal(err)
 	}

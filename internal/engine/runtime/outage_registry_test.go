@@ -21,6 +21,7 @@ import (
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -39,7 +40,7 @@ type flakyRegistry struct {
 
 func newFlakyRegistry(t *testing.T) *flakyRegistry {
 	t.Helper()
-	schemas, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore()})
+	schemas, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore()})
 	testkit.Must(t, err)
 	f := &flakyRegistry{}
 	listener := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

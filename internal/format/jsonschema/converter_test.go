@@ -12,6 +12,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
@@ -19,7 +20,7 @@ import (
 func converter(t *testing.T, url string, props ...string) (c connect.Converter, registryURL string) {
 	t.Helper()
 	if url == "" {
-		s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore()})
+		s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,11 +11,12 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
 func TestMessagesRoundTripThroughARegistry(t *testing.T) {
-	s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore()})
+	s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
@@ -30,7 +31,7 @@ func post(path, schema string) []string {
 }
 
 func BenchmarkByID(b *testing.B) {
-	s := open(b, server.NewMemoryStore())
+	s := open(b, registrytest.NewMemoryStore())
 	must200(b, ask(s, post("/subjects/a/versions", record(20))))
 	for b.Loop() {
 		must200(b, ask(s, []string{"GET /schemas/ids/1"}))
@@ -39,7 +40,7 @@ func BenchmarkByID(b *testing.B) {
 
 // BenchmarkRegisterKnown registers an existing schema, as every producer does when it starts.
 func BenchmarkRegisterKnown(b *testing.B) {
-	s := open(b, server.NewMemoryStore())
+	s := open(b, registrytest.NewMemoryStore())
 	request := post("/subjects/a/versions", record(20))
 	for b.Loop() {
 		must200(b, ask(s, request))

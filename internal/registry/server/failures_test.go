@@ -13,12 +13,13 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
 // brokenStore is a store that fails.
 type brokenStore struct {
-	*server.MemoryStore
+	*registrytest.MemoryStore
 	open, write, sync error
 }
 
@@ -56,7 +57,7 @@ func TestStoreFailures(t *testing.T) {
 			`500 {"error_code":50001,"message":"Error while reading the Kafka store"}`, "no broker"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			tc.store.MemoryStore = server.NewMemoryStore()
+			tc.store.MemoryStore = registrytest.NewMemoryStore()
 			var log bytes.Buffer
 			s, err := server.New(t.Context(), server.Options{Store: tc.store, Log: slog.New(slog.NewTextHandler(&log, nil))})
 			if err != nil {
@@ -71,13 +72,13 @@ func TestStoreFailures(t *testing.T) {
 }
 
 func TestInvalidOptions(t *testing.T) {
-	if _, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore(), Compatibility: "SIDEWARD"}); err == nil {
+	if _, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore(), Compatibility: "SIDEWARD"}); err == nil {
 		t.Error("an invalid compatibility level is accepted")
 	}
-	if _, err := server.New(t.Context(), server.Options{Store: brokenStore{MemoryStore: server.NewMemoryStore(), open: errors.New("no broker")}}); err == nil || !strings.Contains(err.Error(), "no broker") {
+	if _, err := server.New(t.Context(), server.Options{Store: brokenStore{MemoryStore: registrytest.NewMemoryStore(), open: errors.New("no broker")}}); err == nil || !strings.Contains(err.Error(), "no broker") {
 		t.Errorf("error %v, want the store's", err)
 	}
-	s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore(), Compatibility: "full"})
+	s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore(), Compatibility: "full"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +86,7 @@ func TestInvalidOptions(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	s := open(t, server.NewMemoryStore())
+	s := open(t, registrytest.NewMemoryStore())
 	deep := strings.Repeat(`{\"type\":\"array\",\"items\":`, 300) + `\"int\"` + strings.Repeat("}", 300)
 	for _, tc := range []struct{ name, body, want string }{
 		{"too long", `{"schema":"` + strings.Repeat("x", 17<<20) + `"}`, `413 {"error_code":413,"message":"HTTP 413 Request Entity Too Large"}`},
@@ -113,7 +114,7 @@ func manyMembers(n int) string {
 // TestComparisonLimit registers unions of thousands of records, which would all have to be
 // compared with each other.
 func TestComparisonLimit(t *testing.T) {
-	s := open(t, server.NewMemoryStore())
+	s := open(t, registrytest.NewMemoryStore())
 	union := func(prefix string) string {
 		var names []string
 		for i := range 2000 {
@@ -129,7 +130,7 @@ func TestComparisonLimit(t *testing.T) {
 }
 
 func TestHeadHasNoBody(t *testing.T) {
-	l := httptest.NewServer(open(t, server.NewMemoryStore()))
+	l := httptest.NewServer(open(t, registrytest.NewMemoryStore()))
 	defer l.Close()
 	answer, err := l.Client().Head(l.URL + "/subjects")
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
@@ -135,7 +136,7 @@ func TestRoutes(t *testing.T) {
 	}
 	for _, path := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			h := open(t, server.NewMemoryStore())
+			h := open(t, registrytest.NewMemoryStore())
 			var out strings.Builder
 			for _, e := range readExchanges(t, path) {
 				got := ask(h, e.request)

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/registry/server"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 )
 
 func TestGUIDs(t *testing.T) {
-	h := open(t, server.NewMemoryStore())
+	h := open(t, registrytest.NewMemoryStore())
 	const guid = "095d71cf-1255-6b9d-5e33-0ad575b3df5d"
 	for _, e := range [][2]string{
 		{"POST /subjects/a/versions\n" + `{"schema":"{\"type\":\"string\"}"}`, `{"id":1,"guid":"` + guid + `"}`},

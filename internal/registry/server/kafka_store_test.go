@@ -15,6 +15,7 @@ import (
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -189,7 +190,7 @@ func TestServersShareATopic(t *testing.T) {
 		}
 	}
 	// Whatever was aborted meanwhile, read-uncommitted consumers arrive at the same state.
-	all := open(t, server.NewMemoryStore(topicLog(t, connectTo(t, address), topic, true)...))
+	all := open(t, registrytest.NewMemoryStore(topicLog(t, connectTo(t, address), topic, true)...))
 	if d := cmp.Diff(ask(servers[0], []string{"GET /schemas"}), ask(all, []string{"GET /schemas"})); d != "" {
 		t.Error(d)
 	}
@@ -248,7 +249,7 @@ func TestAbortedWritesAreOverwritten(t *testing.T) {
 	if len(all) == len(topicLog(t, c, topic, false)) {
 		t.Fatal("nothing was aborted")
 	}
-	run(t, open(t, server.NewMemoryStore(all...)), steps)
+	run(t, open(t, registrytest.NewMemoryStore(all...)), steps)
 }
 
 // TestFencedWriterRecovers fences the writer between two writes.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -67,7 +68,7 @@ func run(t *testing.T, s *server.Server, steps []step) {
 // Confluent Schema Registry, and invalid records.
 func TestReadsConfluentsLog(t *testing.T) {
 	var log bytes.Buffer
-	store := server.NewMemoryStore(readLog(t, "testdata/log/confluent.txt")...)
+	store := registrytest.NewMemoryStore(readLog(t, "testdata/log/confluent.txt")...)
 	s, err := server.New(t.Context(), server.Options{Store: store, Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +115,7 @@ func TestReadsConfluentsLog(t *testing.T) {
 
 // TestWritesConfluentsLogFormat compares the bytes of each kind of record.
 func TestWritesConfluentsLogFormat(t *testing.T) {
-	store := server.NewMemoryStore()
+	store := registrytest.NewMemoryStore()
 	s := open(t, store)
 	for _, request := range []string{
 		"PUT /config\n" + `{"compatibility":"NONE"}`,
@@ -151,7 +152,7 @@ func TestWritesConfluentsLogFormat(t *testing.T) {
 		t.Errorf("(-want +got)\n%s", d)
 	}
 	// A registry that replays this log has the same state.
-	again := open(t, server.NewMemoryStore(store.Records()...))
+	again := open(t, registrytest.NewMemoryStore(store.Records()...))
 	for _, path := range []string{"/schemas?deleted=true", "/config", "/config/a", "/mode", "/mode/:.x:", "/contexts", "/schemas/ids/1", "/schemas/ids/2", "/schemas/ids/3"} {
 		if d := cmp.Diff(ask(s, []string{"GET " + path}), ask(again, []string{"GET " + path})); d != "" {
 			t.Errorf("%s: (-writer +reader)\n%s", path, d)
@@ -166,7 +167,7 @@ func FuzzLog(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		defer testkit.Bounded(t, testkit.Large)()
-		s := open(t, server.NewMemoryStore(append(readLog(t, "testdata/log/confluent.txt"), server.Record{Key: key, Value: value}, server.Record{Key: key})...))
+		s := open(t, registrytest.NewMemoryStore(append(readLog(t, "testdata/log/confluent.txt"), server.Record{Key: key, Value: value}, server.Record{Key: key})...))
 		for _, path := range []string{"/schemas?deleted=true", "/config", "/mode", "/contexts"} {
 			if got := ask(s, []string{"GET " + path}); got[0] != "200" {
 				t.Errorf("GET %s: %s", path, got)
@@ -181,7 +182,7 @@ func FuzzRegister(f *testing.F) {
 	f.Add(`{"schema":"\"F\"","references":[{"name":"F","subject":"f","version":1}],"schemaType":"AVRO","id":-1,"version":0,"metadata":null,"ruleSet":{}}`)
 	f.Fuzz(func(t *testing.T, body string) {
 		defer testkit.Bounded(t, testkit.Large)()
-		s := open(t, server.NewMemoryStore(readLog(t, "testdata/log/confluent.txt")...))
+		s := open(t, registrytest.NewMemoryStore(readLog(t, "testdata/log/confluent.txt")...))
 		for _, path := range []string{"/subjects/new/versions", "/subjects/s", "/compatibility/subjects/s/versions/latest?verbose=true"} {
 			if got := ask(s, []string{"POST " + path, body}); got[0] >= "500" {
 				t.Errorf("POST %s %s: %s", path, body, got)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package server_test
 
 import (
 	"context"
@@ -8,15 +8,17 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/connectd/connectd/internal/registry/registrytest"
+	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
-type panickingStore struct{ Store }
+type panickingStore struct{ server.Store }
 
 func (panickingStore) Sync(context.Context) error { panic("broken") }
 
 func TestPanicOfAHandlerIsAnswered(t *testing.T) {
-	s, err := New(t.Context(), Options{Store: panickingStore{NewMemoryStore()}})
+	s, err := server.New(t.Context(), server.Options{Store: panickingStore{registrytest.NewMemoryStore()}})
 	testkit.Must(t, err)
 	got := httptest.NewRecorder()
 	s.ServeHTTP(got, httptest.NewRequest(http.MethodGet, "/schemas/ids/1", nil))

@@ -4,7 +4,6 @@ package server
 
 import (
 	"context"
-	"sync"
 )
 
 // Store is the log of the registry.
@@ -23,55 +22,4 @@ type Store interface {
 	Sync(ctx context.Context) error
 	// Close stops the calls of apply. It is idempotent.
 	Close() error
-}
-
-// MemoryStore is a Store in memory.
-type MemoryStore struct {
-	mu      sync.Mutex
-	apply   func(Record)
-	records []Record
-}
-
-var _ Store = (*MemoryStore)(nil)
-
-// NewMemoryStore returns a store with these records.
-func NewMemoryStore(records ...Record) *MemoryStore { return &MemoryStore{records: records} }
-
-// Open implements Store.
-func (m *MemoryStore) Open(_ context.Context, apply func(Record)) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.apply = apply
-	for _, r := range m.records {
-		apply(r)
-	}
-	return nil
-}
-
-// Write implements Store; writes are sequential.
-func (m *MemoryStore) Write(_ context.Context, decide func() ([]Record, error)) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	records, err := decide()
-	if err != nil {
-		return err
-	}
-	for _, r := range records {
-		m.records = append(m.records, r)
-		m.apply(r)
-	}
-	return nil
-}
-
-// Sync implements Store; all records are already applied.
-func (m *MemoryStore) Sync(context.Context) error { return nil }
-
-// Close implements Store.
-func (m *MemoryStore) Close() error { return nil }
-
-// Records returns the records of the log.
-func (m *MemoryStore) Records() []Record {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return append([]Record(nil), m.records...)
 }

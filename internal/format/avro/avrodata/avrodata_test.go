@@ -221,7 +221,7 @@ func TestAvroTextsComeBack(t *testing.T) {
 
 // withoutParameters drops what the Confluent converter adds on the way back: docs as parameters.
 func withoutParameters(a *schema.Schema) *schema.Schema {
-	schema.Walk(a, func(s *schema.Schema) {
+	walk(a, func(s *schema.Schema) {
 		var props []schema.Prop
 		for _, p := range s.Props {
 			if p.Name != "connect.parameters" {
@@ -347,4 +347,19 @@ func parseConnectSchema(t *testing.T, text string) *connect.Schema {
 	}
 	t.Fatal("no JSON converter")
 	return nil
+}
+
+// walk visits all parts of a schema that does not contain itself.
+func walk(s *schema.Schema, visit func(*schema.Schema)) {
+	if s == nil {
+		return
+	}
+	visit(s)
+	walk(s.Elem, visit)
+	for _, b := range s.Union {
+		walk(b, visit)
+	}
+	for _, f := range s.Fields {
+		walk(f.Schema, visit)
+	}
 }

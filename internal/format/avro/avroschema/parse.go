@@ -58,11 +58,7 @@ func (o Options) Parse(text string, known ...*Schema) (*Schema, error) {
 	return p.schema(v, "", "", 0)
 }
 
-// Walk calls visit for every schema of the tree, each once, parents first.
-func Walk(s *Schema, visit func(*Schema)) {
-	walk(s, visit, map[*Schema]bool{})
-}
-
+// walk calls visit for every schema of the tree that has not been seen, parents first.
 func walk(s *Schema, visit func(*Schema), seen map[*Schema]bool) {
 	if s == nil || seen[s] {
 		return

@@ -2,7 +2,9 @@
 
 package avroschema
 
-import "strings"
+import (
+	"strings"
+)
 
 // Type is the type of an Avro schema.
 type Type uint8
@@ -205,4 +207,13 @@ func split(full string) (name, namespace string) {
 		return full, ""
 	}
 	return full[i+1:], full[:i]
+}
+
+// Reference names a schema that another one uses: Name is the full name by which its
+// text refers to it, Subject and Version say where it is registered. Version counts
+// from 1; -1 stands for the latest.
+type Reference struct {
+	Name    string
+	Subject string
+	Version int
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/internal/format/avro"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 )
 
@@ -40,7 +41,7 @@ func converterOver(t *testing.T, url string, props map[string]string) connect.Co
 
 func serve(t *testing.T) *httptest.Server {
 	t.Helper()
-	s, err := server.New(context.Background(), server.Options{Store: server.NewMemoryStore()})
+	s, err := server.New(context.Background(), server.Options{Store: registrytest.NewMemoryStore()})
 	if err != nil {
 		t.Fatal(err)
 	}
