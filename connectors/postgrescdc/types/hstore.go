@@ -6,6 +6,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 	"github.com/connectd/connectd/internal/java/javamap"
+	"github.com/connectd/connectd/internal/java/javatext"
 )
 
 // hstore returns the form of hstore according to hstore.handling.mode.
@@ -48,11 +49,11 @@ func hstoreJSON(a *connect.Arena, entries []connect.MapEntry) connect.Value {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = append(appendJSONString(out, e.Key.Bytes()), ':')
+		out = append(javatext.AppendJSONString(out, e.Key.Str()), ':')
 		if e.Value.IsNull() {
 			out = append(out, "null"...)
 		} else {
-			out = appendJSONString(out, e.Value.Bytes())
+			out = javatext.AppendJSONString(out, e.Value.Str())
 		}
 	}
 	return connect.StringOf(append(out, '}'))
@@ -70,33 +71,4 @@ func jsonLength(v connect.Value) int {
 		}
 	}
 	return n
-}
-
-// appendJSONString escapes only what JSON requires, like Jackson.
-func appendJSONString(dst, text []byte) []byte {
-	const upperHex = "0123456789ABCDEF"
-	dst = append(dst, '"')
-	for _, c := range text {
-		switch c {
-		case '"', '\\':
-			dst = append(dst, '\\', c)
-		case '\b':
-			dst = append(dst, '\\', 'b')
-		case '\t':
-			dst = append(dst, '\\', 't')
-		case '\n':
-			dst = append(dst, '\\', 'n')
-		case '\f':
-			dst = append(dst, '\\', 'f')
-		case '\r':
-			dst = append(dst, '\\', 'r')
-		default:
-			if c < ' ' {
-				dst = append(dst, '\\', 'u', '0', '0', upperHex[c>>4], upperHex[c&15])
-				continue
-			}
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
 }

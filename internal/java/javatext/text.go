@@ -119,3 +119,32 @@ var classes = map[connect.Kind]string{
 	connect.KindDecimal: "java.math.BigDecimal", connect.KindDate: "java.util.Date",
 	connect.KindTime: "java.util.Date", connect.KindTimestamp: "java.util.Date",
 }
+
+// AppendJSONString appends s in quotes, as Jackson writes it into a Java string: it escapes only what
+// JSON requires. When Jackson writes bytes, as in JsonConverter, it also escapes characters above U+FFFF.
+func AppendJSONString(b []byte, s string) []byte {
+	const hex = "0123456789ABCDEF"
+	b = append(b, '"')
+	for i := 0; i < len(s); i++ {
+		c := s[i]
+		switch {
+		case c == '"' || c == '\\':
+			b = append(b, '\\', c)
+		case c >= 0x20:
+			b = append(b, c)
+		case c == '\n':
+			b = append(b, '\\', 'n')
+		case c == '\r':
+			b = append(b, '\\', 'r')
+		case c == '\t':
+			b = append(b, '\\', 't')
+		case c == '\b':
+			b = append(b, '\\', 'b')
+		case c == '\f':
+			b = append(b, '\\', 'f')
+		default:
+			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
+		}
+	}
+	return append(b, '"')
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javanum"
+	"github.com/connectd/connectd/internal/java/javatext"
 )
 
 // JSONKind is the kind of a JSON value.
@@ -245,7 +246,7 @@ func (v *JSON) Append(b []byte) []byte {
 	case JSONNumber:
 		return appendNumber(b, v.Text)
 	case JSONString:
-		return appendQuoted(b, v.Text)
+		return javatext.AppendJSONString(b, v.Text)
 	case JSONArray:
 		b = append(b, '[')
 		for i, e := range v.Items {
@@ -261,41 +262,13 @@ func (v *JSON) Append(b []byte) []byte {
 			if i > 0 {
 				b = append(b, ',')
 			}
-			b = appendQuoted(b, m.Name)
+			b = javatext.AppendJSONString(b, m.Name)
 			b = append(b, ':')
 			b = m.Value.Append(b)
 		}
 		return append(b, '}')
 	}
 	return append(b, "null"...)
-}
-
-const hex = "0123456789ABCDEF"
-
-func appendQuoted(b []byte, s string) []byte {
-	b = append(b, '"')
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		case c >= 0x20:
-			b = append(b, c)
-		case c == '\n':
-			b = append(b, '\\', 'n')
-		case c == '\r':
-			b = append(b, '\\', 'r')
-		case c == '\t':
-			b = append(b, '\\', 't')
-		case c == '\b':
-			b = append(b, '\\', 'b')
-		case c == '\f':
-			b = append(b, '\\', 'f')
-		default:
-			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-		}
-	}
-	return append(b, '"')
 }
 
 // readNumber makes infinity a string: Jackson, too, writes a number that is too large for

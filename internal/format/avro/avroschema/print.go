@@ -2,6 +2,10 @@
 
 package avroschema
 
+import (
+	"github.com/connectd/connectd/internal/java/javatext"
+)
+
 // String returns the text of the schema as Java's Schema.toString of Avro 1.12 writes
 // it: no white space, attributes in a fixed order, a namespace only where it changes,
 // and named schemas as their name from the second time on.
@@ -24,7 +28,7 @@ type printer struct {
 }
 
 func (p *printer) text(s string)   { p.out = append(p.out, s...) }
-func (p *printer) quoted(s string) { p.out = appendQuoted(p.out, s) }
+func (p *printer) quoted(s string) { p.out = javatext.AppendJSONString(p.out, s) }
 
 func (p *printer) member(name, value string) {
 	p.text(`,"` + name + `":`)
