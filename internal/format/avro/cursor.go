@@ -142,7 +142,9 @@ func (c *cursor) bytes(what string) ([]byte, error) {
 	if n < 0 || n > int64(c.left()) {
 		return nil, c.fail("%s of %d bytes, and %d bytes are left", what, n, c.left())
 	}
-	return c.fixed(int(n), what)
+	start := c.pos
+	c.pos += int(n)
+	return c.data[start:c.pos:c.pos], nil
 }
 
 // block reads the header of a block of an array or map: the number of elements, 0 at the end, and

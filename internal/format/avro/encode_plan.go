@@ -300,13 +300,13 @@ func wholeEncoderFor(kind connect.Kind, from *connect.Schema, to *schema.Schema)
 	logical, _ := to.Logical()
 	switch {
 	case to.Type == schema.Int && !wide:
-		return wholeEncoder{kind, from}
+		return &wholeEncoder{kind, from}
 	case to.Type == schema.Long && (kind == connect.KindTime || kind == connect.KindTimestamp) && strings.HasSuffix(logical, "-micros"):
 		return scaledEncoder{wholeEncoder{kind, from}, 1000}
 	case to.Type == schema.Long && kind == connect.KindTimestamp && strings.HasSuffix(logical, "-nanos"):
 		return scaledEncoder{wholeEncoder{kind, from}, 1_000_000}
 	case to.Type == schema.Long:
-		return wholeEncoder{kind, from}
+		return &wholeEncoder{kind, from}
 	case to.Type == schema.Float || to.Type == schema.Double:
 		return floatEncoder{kind, to.Type == schema.Double, from}
 	}
@@ -330,7 +330,7 @@ func textEncoderFor(kind connect.Kind, from *connect.Schema, to *schema.Schema) 
 	}
 	switch {
 	case to.Type == schema.String || to.Type == schema.Bytes:
-		return textEncoder{kind, from}
+		return &textEncoder{kind, from}
 	case to.Type == schema.Fixed && kind == connect.KindBytes:
 		return fixedEncoder{to.Size, from}
 	case to.Type == schema.Fixed && logical == "uuid":

@@ -45,7 +45,7 @@ type wholeEncoder struct {
 	of   *connect.Schema
 }
 
-func (s wholeEncoder) encode(dst []byte, v connect.Value) ([]byte, error) {
+func (s *wholeEncoder) encode(dst []byte, v connect.Value) ([]byte, error) {
 	if v.Kind() != s.kind {
 		return dst, misfit(s.of, v)
 	}
@@ -97,7 +97,7 @@ type textEncoder struct {
 	of   *connect.Schema
 }
 
-func (s textEncoder) encode(dst []byte, v connect.Value) ([]byte, error) {
+func (s *textEncoder) encode(dst []byte, v connect.Value) ([]byte, error) {
 	if v.Kind() != s.kind {
 		return dst, misfit(s.of, v)
 	}
