@@ -12,6 +12,10 @@ import (
 // Record is the memory in bytes that decoding and transforming one record may take; see [connect.Arena.Allow].
 const Record = 512 << 20
 
+// Decimal is the length in bytes of the unscaled number of a decimal in a record. Printing one takes more than linear time. The
+// largest numeric of PostgreSQL has 60 KiB.
+const Decimal = 64 << 10
+
 // Value checks the size that a decoded value has when it is written out. A schema can make that much larger than the message,
 // with names, symbols and defaults that each element repeats. elements is an upper bound of the elements in the message,
 // usually its length. The value is only looked at if both message and schema are large, or if there is no schema.

@@ -122,6 +122,7 @@ func hostileOthers() map[string]hostile {
 		"repeated types":          {jsonFormat, types, "{}", "", "too complex"},
 		"shared maps":             {jsonFormat, `{"$ref":"#/d/1","d":{` + list(40, `"§":{"type":"array","items":{"anyOf":[{"$ref":"#/d/@"},{"$ref":"#/d/@"}]}}`, ",") + `,"41":{"type":"string"}}}`, "[]", "", "MiB"},
 		"many absent members":     {jsonFormat, `{"type":"array","items":` + object(list(2000, `"f§":{"type":"string"}`, ",")) + "}", "[" + list(100_000, "{}", ",") + "]", "", "more memory than"},
+		"many branches":           {jsonFormat, `{"oneOf":[` + list(3000, object(`"f§":{"type":"string"}`), ",") + "]}", "{" + list(100_000, `"m§":1`, ",") + "}", "", "too many branches"},
 		"many absent fields":      {protobufFormat, `syntax = "proto3"; message A {repeated B b = 1;} message B {` + list(2000, "int32 f§ = §;", " ") + "}", "\x00" + strings.Repeat("\x0a\x00", 100_000), "", "more memory than"},
 		"many entries":            {protobufFormat, `syntax = "proto3"; message A {map<int32, int32> m = 1;}`, "\x00" + entries(200_000), "", ""},
 		"package with many parts": {protobufFormat, `syntax = "proto3"; package ` + list(50_000, "p", ".") + "; message A {" + list(100, "A f§ = §;", " ") + "}", "\x00", "", "too complex"},
@@ -263,4 +264,75 @@ func FuzzJSONSchemaFormat(f *testing.F) {
 
 func FuzzProtobufFormat(f *testing.F) {
 	fuzzFormat(f, protobufFormat, protobuf.Options{IndexForUnions: true}, protobufSeed, protobufSeedBody)
+}
+
+func TestDefaultsAndKeysOfEnvelopesAreBounded(t *testing.T) {
+	structs := func(fields, more string) string {
+		return `{` + more + `"type":"array","items":{"type":"struct","fields":[` + fields + `]}}`
+	}
+	empties := func(n int) string { return "[" + list(n, "{}", ",") + "]" }
+	optional := list(2000, `{"field":"f§","type":"int8","optional":true}`, ",")
+	long := `{"field":"f","type":"string","default":"` + strings.Repeat("x", 100_000) + `"}`
+	nested := `{"field":"f","type":"string","default":"` + strings.Repeat("x", 100) + `"}`
+	for range 2 {
+		nested = structs(nested, `"field":"f§","default":`+empties(100)+",")
+	}
+	for name, c := range map[string]struct{ schema, payload, want string }{
+		"absent fields in a default": {structs(optional, `"default":`+empties(100_000)+","), "[]", "too complex"},
+		"defaults in a default":      {structs(long, `"default":`+empties(100_000)+","), "[]", "too complex"},
+		"many large defaults":        {structs(list(1000, nested, ","), ""), "[]", "too complex"},
+		"defaults in a key":          {`{"type":"map","keys":` + structs(long, "") + `,"values":{"type":"int8"}}`, "[[" + empties(100_000) + ",1]]", "too complex"},
+		"long decimal": {
+			`{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"0"}}`,
+			`"` + strings.Repeat("QUFB", 1<<20) + `"`, "a decimal of 3145728 bytes",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			defer testkit.Bounded(t, testkit.Small)()
+			b := newBench(t)
+			if err := b.read(b.envelope(), []byte(`{"schema":`+c.schema+`,"payload":`+c.payload+"}")); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%.300v", err)
+			}
+		})
+	}
+}
+
+func TestMembersInAnotherOrderAreFoundInLinearTime(t *testing.T) {
+	const fields, objects = 20_000, 8
+	members := make([]string, fields)
+	for i := range members {
+		members[i] = fmt.Sprintf(`"f%d":%d`, fields+1-i, fields+1-i) // without the first field, and with an unknown one
+	}
+	body := "[" + list(objects, "{"+strings.Join(members, ",")+"}", ",") + "]"
+	b := newBench(t)
+	object := `{"type":"object","properties":{` + list(fields, `"f§":{"type":"integer"}`, ",") + "}}"
+	plain, _ := b.register(jsonFormat, "", `{"type":"array","items":`+object+"}")
+	other := newBench(t)
+	union, _ := other.register(jsonFormat, "", `{"type":"array","items":{"oneOf":[{"type":"string"},`+object+"]}}")
+	envelope := `{"schema":{"type":"array","items":{"type":"struct","fields":[` + list(fields, `{"field":"f§","type":"int32","optional":true}`, ",") + `]}},"payload":`
+	for name, c := range map[string]struct {
+		connect.Converter
+		empty, data []byte
+	}{
+		"envelope":    {b.envelope(), []byte(envelope + "[]}"), []byte(envelope + body + "}")},
+		"JSON Schema": {b.converter(jsonFormat, nil), message(plain, "[]"), message(plain, body)},
+		"union":       {other.converter(jsonFormat, nil), message(union, "[]"), message(union, body)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, _, err := c.ToConnect(new(connect.Arena), "in", c.empty) // reads the schema
+			testkit.Must(t, err)
+			var v connect.Value
+			testkit.BoundedWork(t, func() { _, v, err = c.ToConnect(new(connect.Arena), "in", c.data) })
+			testkit.Must(t, err)
+			st := v.Array()[objects-1].Struct()
+			if name == "union" {
+				st = st.Values[1].Struct()
+			}
+			for i, f := range st.Schema.Fields() {
+				if got := st.Values[i]; got.IsNull() != (f.Name == "f1") || !got.IsNull() && fmt.Sprint("f", got.Int()) != f.Name {
+					t.Fatalf("field %s is %d", f.Name, got.Int())
+				}
+			}
+		})
+	}
 }

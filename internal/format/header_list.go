@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
@@ -38,11 +39,11 @@ func (p *headerParser) list() (typed, error) {
 
 // mapping parses the entries of a map after its opening brace.
 func (p *headerParser) mapping() (typed, error) {
-	var entries entryList
+	entries := entryList{budget: &p.budget}
 	var keys, values merger
 	for p.more() {
 		if p.accept("}") {
-			return mapOf(&keys, &values, entries.all)
+			return p.mapOf(&keys, &values, entries.all)
 		}
 		if p.accept(",") {
 			return typed{}, errNotComposite
@@ -74,6 +75,8 @@ type entryList struct {
 	all []connect.MapEntry
 	// index has the positions of the keys by their kind and text, once there are many.
 	index map[string]int
+	// budget pays for these texts: a map in a key is written once for each map around it.
+	budget *budget.Budget
 }
 
 func (l *entryList) put(k, v connect.Value) {
@@ -89,7 +92,12 @@ func (l *entryList) find(k connect.Value) int {
 	if len(l.all) < manyKeys {
 		return slices.IndexFunc(l.all, func(e connect.MapEntry) bool { return connect.Equal(e.Key, k) })
 	}
-	text := func(k connect.Value) string { return string(connectjson.Append([]byte{byte(k.Kind())}, k)) }
+	text := func(k connect.Value) string {
+		if l.budget.Err() != nil || (k.Kind() == connect.KindMap || k.Kind() == connect.KindArray) && !l.budget.Spend(connect.SizeOf(k, budget.Work)) {
+			return ""
+		}
+		return string(connectjson.Append([]byte{byte(k.Kind())}, k))
+	}
 	if l.index == nil {
 		l.index = map[string]int{}
 		for i, e := range l.all {
@@ -159,11 +167,11 @@ func (m *merger) list(values []connect.Value) (typed, error) {
 	return typed{s, connect.Array(values)}, err
 }
 
-func mapOf(keys, values *merger, entries []connect.MapEntry) (typed, error) {
+func (p *headerParser) mapOf(keys, values *merger, entries []connect.MapEntry) (typed, error) {
 	if keys.common == nil {
 		return typed{value: connect.Map(entries)}, nil
 	}
-	var out entryList
+	out := entryList{budget: &p.budget}
 	for _, e := range entries {
 		k, err := align(keys.common, e.Key)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javanum"
 )
 
@@ -32,7 +33,8 @@ const maxDepth = 1000
 // same text. Kafka Connect reads 0012 as 12, and only the first number of 1::2 and 1,2.
 type headerParser struct {
 	tokens
-	depth int
+	depth  int
+	budget budget.Budget
 }
 
 // parseHeader returns the guessed schema and value. Lists and maps whose elements
@@ -43,6 +45,9 @@ func parseHeader(text string) (*connect.Schema, connect.Value, error) {
 	}
 	p := headerParser{tokens: tokens{text: text}}
 	t, err := p.parse(false)
+	if p.budget.Err() != nil {
+		err = errTooDeep
+	}
 	return t.schema, t.value, err
 }
 

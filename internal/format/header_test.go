@@ -88,3 +88,16 @@ func FuzzHeader(f *testing.F) {
 		}
 	})
 }
+
+func TestHeaderWithMapsInKeysStaysBytes(t *testing.T) {
+	defer testkit.Bounded(t, testkit.Large)()
+	var others strings.Builder
+	for i := range manyKeys {
+		fmt.Fprintf(&others, `"%d":true,`, i)
+	}
+	data := strings.Repeat("{"+others.String(), 900) + `"` + strings.Repeat("x", 1<<20) + `"` + strings.Repeat(":true}", 900)
+	s, v, err := SimpleHeader{}.ToConnectHeader(new(connect.Arena), "t", "h", []byte(data))
+	if err != nil || s != connect.BytesSchema || v.Len() != len(data) {
+		t.Errorf("got %s, %v", s, err)
+	}
+}

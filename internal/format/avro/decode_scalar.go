@@ -2,7 +2,10 @@
 
 package avro
 
-import "github.com/connectd/connectd/connect"
+import (
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
+)
 
 // decoder is one step of a plan: it reads one datum of the writer's schema and stores
 // the value that the reader sees. Steps are immutable and shared.
@@ -165,8 +168,7 @@ type decimalStep struct {
 }
 
 const (
-	maxDecimal  = 1 << 16 // bytes: more digits than anything that counts
-	decimalSize = 96      // memory of a decimal besides its digits
+	decimalSize = 96 // memory of a decimal besides its digits
 )
 
 func (s decimalStep) decode(c *cursor, out *connect.Value) error {
@@ -174,8 +176,8 @@ func (s decimalStep) decode(c *cursor, out *connect.Value) error {
 		return err
 	}
 	b := out.Bytes()
-	if len(b) > maxDecimal {
-		return c.fail("a decimal of %d bytes, at most %d", len(b), maxDecimal)
+	if len(b) > budget.Decimal {
+		return c.fail("a decimal of %d bytes, at most %d", len(b), budget.Decimal)
 	}
 	if err := c.charge(decimalSize+len(b), 1); err != nil {
 		return err

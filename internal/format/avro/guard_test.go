@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/format/avro/avrodata"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/testkit"
@@ -76,7 +77,7 @@ var hostile = []struct {
 	{"fixed", around(`{"type":"fixed","name":"F","size":16000000}`), make([]byte, 10), "ends inside"},
 	{"boolean", `"boolean"`, []byte{2}, "0 or 1"},
 	{"double", `"double"`, make([]byte, 7), "ends inside"},
-	{"decimal", `{"type":"bytes","logicalType":"decimal","precision":4}`, make([]byte, maxDecimal+1), "a decimal of"},
+	{"decimal", `{"type":"bytes","logicalType":"decimal","precision":4}`, make([]byte, budget.Decimal+1), "a decimal of"},
 }
 
 func TestHostileMessagesEndInErrors(t *testing.T) {

@@ -178,6 +178,7 @@ func (j *Converter) readEnvelope(a *connect.Arena, data []byte) (*connect.Schema
 
 // payload reads a payload as a value of s. size is that of the message.
 func (j *Converter) payload(a *connect.Arena, s *connect.Schema, v connect.Value, size int) (*connect.Schema, connect.Value, error) {
+	j.read.keys = 0
 	v, err := j.read.value(a, s, v)
 	if err != nil {
 		return s, v, payload.AsDataError(err)
@@ -299,7 +300,7 @@ func (j *Converter) schemaOf(e envelope) (*connect.Schema, error) {
 	s, ok := j.schemas.get(alias(e.schemaText))
 	if !ok {
 		var err error
-		if s, err = j.read.schema(e.schema); err != nil {
+		if s, err = readSchema(e.schema, j.read.defaults); err != nil {
 			return nil, err
 		}
 		j.schemas.put(string(e.schemaText), s)
@@ -315,6 +316,6 @@ func (j *Converter) parseSchema(text []byte) (*connect.Schema, error) {
 	if err != nil {
 		return nil, asReadError(err)
 	}
-	s, err := j.read.schema(v)
+	s, err := readSchema(v, j.read.defaults)
 	return s, payload.AsDataError(err)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/format/payload"
 )
 
@@ -15,6 +16,9 @@ import (
 // bytes with their text, to values of a schema.
 type payloadReader struct {
 	defaults bool // null is read as the default
+	// keys is the size of the current message's map keys that are not strings, when they are
+	// written out to be compared.
+	keys int
 }
 
 func (r *payloadReader) value(a *connect.Arena, s *connect.Schema, v connect.Value) (connect.Value, error) {
@@ -190,6 +194,9 @@ func readDecimal(a *connect.Arena, s *connect.Schema, v connect.Value) (connect.
 		if !ok || len(b) == 0 {
 			return v, payload.Errorf("Invalid bytes for Decimal field")
 		}
+		if len(b) > budget.Decimal {
+			return v, payload.Errorf("a decimal of %d bytes, at most %d", len(b), budget.Decimal)
+		}
 		return connect.DecimalValue(connect.DecimalFromBytes(b, scale)), nil
 	}
 	return v, payload.Errorf("Invalid type for Decimal, underlying representation should be numeric or bytes but was %s", NodeType(v))
@@ -219,10 +226,11 @@ func (r *payloadReader) structure(a *connect.Arena, s *connect.Schema, v connect
 	members := v.Map()
 	st := a.Struct(s)
 	fields := s.Fields()
+	var finder Finder
 	for i := range fields {
 		at := i
 		if i >= len(members) || members[i].Key.Str() != fields[i].Name {
-			at = indexOf(members, fields[i].Name)
+			at = finder.Find(a, members, s, i)
 		}
 		var member connect.Value
 		if at >= 0 {
@@ -234,6 +242,32 @@ func (r *payloadReader) structure(a *connect.Arena, s *connect.Schema, v connect
 		}
 	}
 	return connect.StructValue(st), nil
+}
+
+// Finder finds the members of one object for the fields of one struct, in time that is linear in
+// their numbers whatever their order. The zero value is ready for use.
+type Finder struct {
+	positions []connect.Value // by field; null if it has no member
+}
+
+// Find returns the index of the member for a field of s, or -1.
+func (f *Finder) Find(a *connect.Arena, members []connect.MapEntry, s *connect.Schema, field int) int {
+	fields := s.Fields()
+	if len(members) < manyMembers || len(fields) < manyMembers {
+		return indexOf(members, fields[field].Name)
+	}
+	if f.positions == nil {
+		f.positions = a.Values(len(fields))
+		for i := range members {
+			if own := s.Field(members[i].Key.Str()); own != nil {
+				f.positions[own.Index] = connect.Int64(int64(i))
+			}
+		}
+	}
+	if f.positions[field].IsNull() {
+		return -1
+	}
+	return int(f.positions[field].Int())
 }
 
 // numberText returns the text of a number in the document.
@@ -276,6 +310,9 @@ func (r *payloadReader) pairs(a *connect.Arena, s *connect.Schema, v connect.Val
 		e, err := r.pair(a, s, in[i])
 		if err != nil {
 			return v, err
+		}
+		if r.keys += connect.SizeOf(e.Key, budget.Record-r.keys); r.keys > budget.Record {
+			return v, payload.Errorf("%v: with the names and defaults of their schema, the keys of maps take more than %d MiB", budget.ErrExceeded, budget.Record>>20)
 		}
 		text := string(Append(nil, e.Key))
 		if at, dup := seen[text]; dup {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/format/payload"
 )
 
@@ -97,8 +98,31 @@ var typesByName = func() map[string]connect.Type {
 	return m
 }()
 
-// schema builds the schema described by v, an object from an envelope.
-func (r *payloadReader) schema(v connect.Value) (*connect.Schema, error) {
+// schemaReader reads one schema. A default is expanded by the fields and defaults below it, so a short
+// text can stand for any size.
+type schemaReader struct {
+	payloadReader
+	arena  connect.Arena // for all defaults
+	budget budget.Budget
+}
+
+// readSchema builds the schema described by v, an object from an envelope. With defaults, null in a
+// default is read as the default of its own schema.
+func readSchema(v connect.Value, defaults bool) (s *connect.Schema, err error) {
+	defer func() {
+		if x := recover(); x != nil {
+			if stack, _ := budget.Recovered(x); stack != nil {
+				panic(x)
+			}
+			err = payload.Errorf("%v: the defaults of the schema take more than %d MiB", budget.ErrExceeded, budget.Work>>20)
+		}
+	}()
+	r := schemaReader{payloadReader: payloadReader{defaults: defaults}}
+	r.arena.Allow(budget.Work)
+	return r.schema(v)
+}
+
+func (r *schemaReader) schema(v connect.Value) (*connect.Schema, error) {
 	name, _ := v.Get("type")
 	if name.Kind() != connect.KindString {
 		return nil, payload.Errorf("Schema must contain 'type' field")
@@ -126,11 +150,13 @@ func (r *payloadReader) schema(v connect.Value) (*connect.Schema, error) {
 }
 
 // withDefault parses the default like a payload.
-func (r *payloadReader) withDefault(s *connect.Schema, def connect.Value) (*connect.Schema, error) {
-	var a connect.Arena
-	v, err := r.value(&a, s, def)
+func (r *schemaReader) withDefault(s *connect.Schema, def connect.Value) (*connect.Schema, error) {
+	v, err := r.value(&r.arena, s, def)
 	if err != nil || v.IsNull() {
 		return s, err
+	}
+	if !r.budget.Spend(connect.SizeOf(v, budget.Work)) { // the schema gets a copy
+		return nil, payload.Errorf("%v", r.budget.Err())
 	}
 	if s, err = connect.Like(s, false).Default(v).Build(); err != nil {
 		return nil, payload.Errorf("%v", err)
@@ -139,7 +165,7 @@ func (r *payloadReader) withDefault(s *connect.Schema, def connect.Value) (*conn
 }
 
 // builder starts a schema of type t, with the schemas of its elements or fields.
-func (r *payloadReader) builder(t connect.Type, v connect.Value) (*connect.Builder, error) {
+func (r *schemaReader) builder(t connect.Type, v connect.Value) (*connect.Builder, error) {
 	switch t {
 	case connect.TypeArray:
 		items, _ := v.Get("items")
@@ -157,7 +183,7 @@ func (r *payloadReader) builder(t connect.Type, v connect.Value) (*connect.Build
 	}
 }
 
-func (r *payloadReader) mapBuilder(v connect.Value) (*connect.Builder, error) {
+func (r *schemaReader) mapBuilder(v connect.Value) (*connect.Builder, error) {
 	keys, _ := v.Get("keys")
 	if keys.IsNull() {
 		return nil, payload.Errorf("Map schema did not specify the key type")
@@ -174,7 +200,7 @@ func (r *payloadReader) mapBuilder(v connect.Value) (*connect.Builder, error) {
 	return connect.NewMap(key, elem), err
 }
 
-func (r *payloadReader) structBuilder(v connect.Value) (*connect.Builder, error) {
+func (r *schemaReader) structBuilder(v connect.Value) (*connect.Builder, error) {
 	fields, _ := v.Get("fields")
 	if fields.Kind() != connect.KindArray {
 		return nil, payload.Errorf(`Struct schema's "fields" argument is not an array.`)

@@ -4,6 +4,7 @@ package jsonschema
 
 import (
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/budget"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/format/registered"
@@ -19,7 +20,18 @@ type readPlan struct {
 	elem   *readPlan
 	object bool // a map is an object
 	union  bool
+	// lookups is how many members of the current message may still be looked up in the branches of
+	// unions. All parts of a plan share it.
+	lookups *int
 }
+
+// lookupsFor returns the lookups that a text may take. They suffice for unions of hundreds of
+// objects in a text of any size.
+func lookupsFor(text []byte) int { return 1<<22 + 16*len(text) }
+
+// fewFields is the number of fields up to which searching the members for each is faster than
+// looking up each member.
+const fewFields = 16
 
 // decoder compiles how messages with a schema are read. Without a schema, objects become maps.
 func (o Options) decoder(s *connect.Schema) registered.Decoder {
@@ -30,29 +42,30 @@ func (o Options) decoder(s *connect.Schema) registered.Decoder {
 			return nil, v, err
 		}
 	}
-	p, d := o.readPlan(s), connectjson.NewScalarDecoder()
+	p, d := o.readPlan(s, new(int)), connectjson.NewScalarDecoder()
 	return func(a *connect.Arena, data []byte) (*connect.Schema, connect.Value, error) {
 		v, err := d.Decode(a, data)
 		if err == nil {
+			*p.lookups = lookupsFor(data)
 			v, err = p.value(a, v)
 		}
 		return s, v, err
 	}
 }
 
-func (o Options) readPlan(s *connect.Schema) *readPlan {
-	p := &readPlan{schema: s, union: isUnion(s)}
+func (o Options) readPlan(s *connect.Schema, lookups *int) *readPlan {
+	p := &readPlan{schema: s, union: isUnion(s), lookups: lookups}
 	p.def, _ = s.Default()
 	for _, f := range s.Fields() {
-		field := o.readPlan(f.Schema)
+		field := o.readPlan(f.Schema, lookups)
 		field.name = f.Name
 		p.fields = append(p.fields, field)
 	}
 	if s.Elem() != nil {
-		p.elem = o.readPlan(s.Elem())
+		p.elem = o.readPlan(s.Elem(), lookups)
 	}
 	if s.Key() != nil {
-		p.key, p.object = o.readPlan(s.Key()), stringKeys(s)
+		p.key, p.object = o.readPlan(s.Key(), lookups), stringKeys(s)
 	}
 	return p
 }
@@ -86,10 +99,11 @@ func (p *readPlan) structure(a *connect.Arena, v connect.Value) (connect.Value, 
 	}
 	members := v.Map()
 	st := a.Struct(p.schema)
+	var finder connectjson.Finder
 	for i, f := range p.fields {
 		at := i
 		if i >= len(members) || members[i].Key.Str() != f.name {
-			at = find(members, f.name)
+			at = finder.Find(a, members, p.schema, i)
 		}
 		if at < 0 {
 			st.Values[i] = f.def
@@ -178,6 +192,9 @@ func (p *readPlan) branch(a *connect.Arena, v connect.Value) (connect.Value, err
 			best, most = i, n
 		}
 	}
+	if *p.lookups < 0 {
+		return v, payload.Errorf("%v: the objects are compared with too many branches of oneOf or anyOf; use fewer branches, or split the record", budget.ErrExceeded)
+	}
 	if best < 0 {
 		return v, payload.Errorf("Did not find matching oneof field for data")
 	}
@@ -215,6 +232,17 @@ func (p *readPlan) common(v connect.Value) int {
 	}
 	n := 0
 	members := v.Map()
+	if *p.lookups -= len(members); *p.lookups < 0 {
+		return 0
+	}
+	if len(p.fields) > fewFields {
+		for i := range members {
+			if f := p.schema.Field(members[i].Key.Str()); f != nil {
+				n += 1 + p.fields[f.Index].common(members[i].Value)
+			}
+		}
+		return n
+	}
 	for _, f := range p.fields {
 		if at := find(members, f.name); at >= 0 {
 			n += 1 + f.common(members[at].Value)

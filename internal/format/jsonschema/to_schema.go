@@ -297,9 +297,11 @@ func (t *toConnect) finish(b *connect.Builder, s *jschema.Schema, at usage) (*co
 		return nil, connect.DataErrorf("JSON Schema: default: %w", t.budget.Err())
 	}
 	var arena connect.Arena
-	v, err := connectjson.NewScalarDecoder().Decode(&arena, def.Append(nil))
+	text := def.Append(nil)
+	lookups := lookupsFor(text)
+	v, err := connectjson.NewScalarDecoder().Decode(&arena, text)
 	if err == nil {
-		v, err = t.readPlan(built).value(&arena, v)
+		v, err = t.readPlan(built, &lookups).value(&arena, v)
 	}
 	if err != nil {
 		return nil, connect.DataErrorf("default %s: %w", def, err)
