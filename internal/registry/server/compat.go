@@ -4,6 +4,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,13 +19,16 @@ const maxShown = 10 * 1024
 
 // check returns why a schema is incompatible with earlier versions, which are passed in order;
 // nothing if it is compatible. The messages are those of Confluent Schema Registry's verbose
-// responses.
-func (s *state) check(level string, p parsed, earlier []*version) ([]string, error) {
+// responses. Each comparison has a budget, and ctx ends the sequence of them.
+func (s *state) check(ctx context.Context, level string, p parsed, earlier []*version) ([]string, error) {
 	if level == levelNone {
 		return nil, nil
 	}
 	transitive := level == levelBackwardTransitive || level == levelForwardTransitive || level == levelFullTransitive
 	for _, v := range slices.Backward(earlier) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		messages, err := s.checkOne(level, p, v)
 		if err != nil {
 			return nil, err
@@ -122,7 +126,7 @@ func (s *Server) compatible(c *call, subject string, earlier func(*state) ([]*ve
 		if err != nil {
 			return nil, err
 		}
-		return s.testCompatibility(st, *v, c.flag("normalize"), versions)
+		return s.testCompatibility(c.Context(), st, *v, c.flag("normalize"), versions)
 	})
 	verbose := c.flag("verbose")
 	var f *failure
@@ -142,7 +146,7 @@ func (s *Server) compatible(c *call, subject string, earlier func(*state) ([]*ve
 	return answer, nil
 }
 
-func (s *Server) testCompatibility(st *state, v version, normalize bool, earlier []*version) ([]string, error) {
+func (s *Server) testCompatibility(ctx context.Context, st *state, v version, normalize bool, earlier []*version) ([]string, error) {
 	if strings.TrimSpace(v.Schema) == "" {
 		return nil, invalidSchema("Empty schema")
 	}
@@ -152,5 +156,5 @@ func (s *Server) testCompatibility(st *state, v version, normalize bool, earlier
 	if err != nil {
 		return nil, err
 	}
-	return st.check(config.level(), p, earlier)
+	return st.check(ctx, config.level(), p, earlier)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // brokenStore is a store that fails.
@@ -155,4 +156,36 @@ func TestAfterClose(t *testing.T) {
 		{"GET /schemas/ids/1", `200 {"schema":"\"int\""}`},
 		{"POST /subjects/a/versions\n" + `{"schema":"\"long\""}`, `500 {"error_code":50001,"message":"Register schema operation failed while writing to the Kafka store"}`},
 	})
+}
+
+// TestComparisonsStopWhenTheClientHasLeft sends a schema that would be compared with hundreds of
+// large versions.
+func TestComparisonsStopWhenTheClientHasLeft(t *testing.T) {
+	store := registrytest.NewMemoryStore()
+	s := open(t, store)
+	ask(s, []string{"PUT /config", `{"compatibility":"FULL_TRANSITIVE"}`})
+	register(t, s, "a", record(5000))
+	records := store.Records()
+	first := records[len(records)-1]
+	for n := 2; n <= 500; n++ {
+		numbered := strings.NewReplacer(`"version":1`, fmt.Sprint(`"version":`, n))
+		records = append(records, server.Record{Key: []byte(numbered.Replace(string(first.Key))), Value: []byte(numbered.Replace(string(first.Value)))})
+	}
+	store = registrytest.NewMemoryStore(records...)
+	s = open(t, store)
+	if got := ask(s, []string{"GET /subjects/a/versions/500"}); got[0] != "200" {
+		t.Fatalf("%.300s", got)
+	}
+	body := post("", strings.Replace(record(5000), `"fields":[`, `"fields":[{"name":"more","type":"int","default":0},`, 1))[1]
+	left, leave := context.WithCancel(t.Context())
+	leave()
+	for _, path := range []string{"/compatibility/subjects/a/versions", "/subjects/a", "/subjects/a/versions"} {
+		got := httptest.NewRecorder()
+		testkit.BoundedWork(t, func() {
+			s.ServeHTTP(got, httptest.NewRequestWithContext(left, "POST", path, strings.NewReader(body)))
+		})
+		if got.Code != 500 || len(store.Records()) != len(records) {
+			t.Errorf("%s: %d %.300s", path, got.Code, got.Body)
+		}
+	}
 }

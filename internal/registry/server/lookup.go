@@ -2,7 +2,10 @@
 
 package server
 
-import "strings"
+import (
+	"context"
+	"strings"
+)
 
 // maxListed and maxSchemas limit listings, like the defaults of Confluent Schema Registry.
 const (
@@ -22,7 +25,7 @@ func (s *Server) lookUp(c *call) (any, error) {
 	}
 	return read(c.Context(), s, func(st *state) (any, error) {
 		normalize := c.flag("normalize") || st.configInScope(v.Subject, s.o.Compatibility).normalizes()
-		found, err := st.lookUpAnywhere(*v, normalize, f)
+		found, err := st.lookUpAnywhere(c.Context(), *v, normalize, f)
 		if err != nil {
 			return nil, err
 		}
@@ -37,8 +40,8 @@ func (s *Server) lookUp(c *call) (any, error) {
 }
 
 // lookUpAnywhere searches all contexts if the subject has none.
-func (s *state) lookUpAnywhere(v version, normalize bool, f filter) (*version, error) {
-	found, err := s.lookUp(v, normalize, f)
+func (s *state) lookUpAnywhere(ctx context.Context, v version, normalize bool, f filter) (*version, error) {
+	found, err := s.lookUp(ctx, v, normalize, f)
 	if err != nil || found != nil || contextOf(v.Subject) != defaultContext {
 		return found, err
 	}
@@ -46,8 +49,11 @@ func (s *state) lookUpAnywhere(v version, normalize bool, f filter) (*version, e
 	for _, context := range s.otherContexts() {
 		v.Subject = qualify(context, name)
 		// A schema that is invalid in this context cannot be registered there.
-		if found, err := s.lookUp(v, normalize, f); err == nil && found != nil {
+		if found, err := s.lookUp(ctx, v, normalize, f); err == nil && found != nil {
 			return found, nil
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
 		}
 	}
 	return nil, nil

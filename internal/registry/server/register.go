@@ -3,6 +3,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"strings"
 )
@@ -18,14 +19,14 @@ func (s *Server) register(c *call) (any, error) {
 	}
 	v.Subject = normalName(c.args[0])
 	normalize := c.flag("normalize")
-	if found := s.registered(*v, normalize); found != nil {
+	if found := s.registered(c.Context(), *v, normalize); found != nil {
 		return idEntity{found.ID, found.guid}, nil
 	}
 	answer := idEntity{}
 	err = s.write(c.Context(), "Register schema", func(st *state) ([]Record, error) {
 		r := registration{s: s, state: st, v: *v, normalize: normalize}
 		r.v.References = cloneReferences(v.References)
-		records, err := r.decide()
+		records, err := r.decide(c.Context())
 		answer = idEntity{r.v.ID, guidOf(&r.v)}
 		return records, err
 	})
@@ -34,13 +35,13 @@ func (s *Server) register(c *call) (any, error) {
 
 // registered returns the version if the schema is already registered, which succeeds in every
 // mode.
-func (s *Server) registered(v version, normalize bool) *version {
+func (s *Server) registered(ctx context.Context, v version, normalize bool) *version {
 	if v.Version > 0 {
 		return nil
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	found, err := s.state.lookUp(v, normalize || s.state.configInScope(v.Subject, s.o.Compatibility).normalizes(), liveOnly)
+	found, err := s.state.lookUp(ctx, v, normalize || s.state.configInScope(v.Subject, s.o.Compatibility).normalizes(), liveOnly)
 	if err != nil || found == nil || v.ID >= 0 && v.ID != found.ID {
 		return nil
 	}
@@ -63,7 +64,7 @@ type registration struct {
 
 // decide returns the records that register the schema, or none if it is already registered, and
 // sets the id of the version.
-func (r *registration) decide() ([]Record, error) {
+func (r *registration) decide(ctx context.Context) ([]Record, error) {
 	if err := r.permitted(); err != nil {
 		return nil, err
 	}
@@ -76,11 +77,15 @@ func (r *registration) decide() ([]Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found := r.findExisting(p); found != nil {
+	found, err := r.findExisting(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if found != nil {
 		r.v.ID = found.ID
 		return nil, nil
 	}
-	if err := r.compatible(p); err != nil {
+	if err := r.compatible(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := r.assignNumbers(); err != nil {
@@ -129,30 +134,30 @@ func (r *registration) inherit() error {
 
 // findExisting returns the version of the subject that already has the schema. If only another subject
 // has it, the schema gets the same id.
-func (r *registration) findExisting(p parsed) *version {
+func (r *registration) findExisting(ctx context.Context, p parsed) (*version, error) {
 	wanted := r.v.ID
 	if c := r.state.identical(&r.v); c != nil && (wanted < 0 || wanted == c.id) {
 		if found := c.latestUnder(r.v.Subject, liveOnly); found != nil && r.v.Version == 0 {
-			return found
+			return found, nil
 		}
 		r.v.ID = c.id
 	}
 	if r.v.Version != 0 {
-		return nil
+		return nil, nil
 	}
-	found := r.state.equivalent(&r.v, p, liveOnly)
+	found, err := r.state.equivalent(ctx, &r.v, p, liveOnly)
 	if found == nil || r.v.ID >= 0 && r.v.ID != found.ID {
-		return nil
+		return nil, err
 	}
-	return found
+	return found, nil
 }
 
-func (r *registration) compatible(p parsed) error {
+func (r *registration) compatible(ctx context.Context, p parsed) error {
 	if r.mode == modeImport {
 		return nil
 	}
 	level := r.config.level()
-	messages, err := r.state.check(level, p, r.state.versions(r.v.Subject, liveOnly))
+	messages, err := r.state.check(ctx, level, p, r.state.versions(r.v.Subject, liveOnly))
 	if err != nil {
 		return err
 	}
@@ -201,7 +206,7 @@ func (r *registration) records() []Record {
 
 // lookUp returns the version of a subject with an identical schema, or else with an equivalent
 // one. It returns nil if there is none.
-func (s *state) lookUp(v version, normalize bool, f filter) (*version, error) {
+func (s *state) lookUp(ctx context.Context, v version, normalize bool, f filter) (*version, error) {
 	v.References = cloneReferences(v.References)
 	if strings.TrimSpace(v.Schema) == "" {
 		return nil, nil
@@ -216,8 +221,8 @@ func (s *state) lookUp(v version, normalize bool, f filter) (*version, error) {
 	if found := s.exactly(&v, f); found != nil {
 		return found, nil
 	}
-	if found := s.equivalent(&v, p, f); found != nil {
-		return found, nil
+	if found, err := s.equivalent(ctx, &v, p, f); found != nil || err != nil {
+		return found, err
 	}
 	previous := s.latest(v.Subject)
 	if previous == nil || v.Metadata != nil || v.RuleSet != nil || previous.Metadata == nil && previous.RuleSet == nil {
@@ -236,7 +241,7 @@ func (s *state) exactly(v *version, f filter) *version {
 
 // equivalent returns the latest version with an equivalent schema. References must be equal,
 // unless the schema was sent with all references resolved.
-func (s *state) equivalent(v *version, p parsed, f filter) *version {
+func (s *state) equivalent(ctx context.Context, v *version, p parsed, f filter) (*version, error) {
 	for _, old := range slices.Backward(s.versions(v.Subject, f)) {
 		if old.Type != v.Type || !old.Metadata.Equal(v.Metadata) || !old.RuleSet.Equal(v.RuleSet) {
 			continue
@@ -245,10 +250,13 @@ func (s *state) equivalent(v *version, p parsed, f filter) *version {
 		if !resolved && !slices.Equal(v.References, old.References) {
 			continue
 		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		other, err := s.parse(&version{Subject: old.Subject, Type: old.Type, Schema: old.Schema, References: cloneReferences(old.References)}, false)
 		if err == nil && p.equal(other) {
-			return old
+			return old, nil
 		}
 	}
-	return nil
+	return nil, nil
 }
