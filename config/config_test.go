@@ -51,6 +51,14 @@ func TestParseProperties(t *testing.T) {
 	}
 }
 
+func TestContinuedLinesTakeLinearTime(t *testing.T) {
+	defer testkit.Bounded(t, testkit.Small)()
+	got, err := ParseProperties("a=" + strings.Repeat("\\\\\\\n", 250_000) + "b")
+	if want := strings.Repeat(`\`, 250_000) + "b"; err != nil || got["a"] != want {
+		t.Errorf("got %d bytes, %v", len(got["a"]), err)
+	}
+}
+
 func FuzzParseProperties(f *testing.F) {
 	f.Add("a=b\\\n c\n#x\n\\u0041:1")
 	f.Fuzz(func(t *testing.T, in string) {

@@ -24,11 +24,13 @@ func ParseProperties(text string) (map[string]string, error) {
 		if line == "" || line[0] == '#' || line[0] == '!' {
 			continue
 		}
+		var before strings.Builder
 		for continues(line) && i+1 < len(lines) {
 			i++
-			line = line[:len(line)-1] + strings.TrimLeft(lines[i], " \t\f")
+			before.WriteString(line[:len(line)-1])
+			line = strings.TrimLeft(lines[i], " \t\f")
 		}
-		key, value := splitProperty(line)
+		key, value := splitProperty(before.String() + line)
 		k, err := unescape(key)
 		if err != nil {
 			return nil, fmt.Errorf("read properties: line %d: %w", first+1, err)

@@ -113,9 +113,11 @@ func appendBytes(dst, b []byte) []byte {
 
 // Read decodes the first value in b and returns the remaining bytes. The value does not share
 // memory with b; strings, bytes, arrays and maps are allocated in the arena.
-func Read(a *connect.Arena, b []byte) (connect.Value, []byte, error) { return read(a, b, 0) }
+func Read(a *connect.Arena, b []byte) (connect.Value, []byte, error) { return read(a, b, 0, 0) }
 
-func read(a *connect.Arena, b []byte, depth int) (connect.Value, []byte, error) {
+// read decodes a value after which its arrays and maps still have to get at least owed bytes. Without
+// that, each of many nested arrays could claim all bytes for its elements.
+func read(a *connect.Arena, b []byte, depth, owed int) (connect.Value, []byte, error) {
 	if len(b) == 0 || depth > maxDepth {
 		return connect.Value{}, nil, errCorrupt
 	}
@@ -142,9 +144,9 @@ func read(a *connect.Arena, b []byte, depth int) (connect.Value, []byte, error) 
 		}
 		return a.CopyString(text), rest, nil
 	case tagArray:
-		return readArray(a, rest, depth)
+		return readArray(a, rest, depth, owed)
 	case tagMap:
-		return readMap(a, rest, depth)
+		return readMap(a, rest, depth, owed)
 	case tagDecimal:
 		return readDecimal(rest)
 	default:
@@ -195,31 +197,33 @@ func readCount(b []byte, least int) (int, []byte, error) {
 	return int(n), b[size:], nil
 }
 
-func readArray(a *connect.Arena, b []byte, depth int) (connect.Value, []byte, error) {
+func readArray(a *connect.Arena, b []byte, depth, owed int) (connect.Value, []byte, error) {
 	n, b, err := readCount(b, 1)
-	if err != nil {
-		return connect.Value{}, nil, err
+	if owed += n; err != nil || owed > len(b) {
+		return connect.Value{}, nil, errCorrupt
 	}
 	out := a.Values(n)
 	for i := range out {
-		if out[i], b, err = read(a, b, depth+1); err != nil {
+		owed--
+		if out[i], b, err = read(a, b, depth+1, owed); err != nil {
 			return connect.Value{}, nil, err
 		}
 	}
 	return connect.Array(out), b, nil
 }
 
-func readMap(a *connect.Arena, b []byte, depth int) (connect.Value, []byte, error) {
+func readMap(a *connect.Arena, b []byte, depth, owed int) (connect.Value, []byte, error) {
 	n, b, err := readCount(b, 2)
-	if err != nil {
-		return connect.Value{}, nil, err
+	if owed += 2 * n; err != nil || owed > len(b) {
+		return connect.Value{}, nil, errCorrupt
 	}
 	out := a.Entries(n)
 	for i := range out {
-		if out[i].Key, b, err = read(a, b, depth+1); err != nil {
+		owed -= 2
+		if out[i].Key, b, err = read(a, b, depth+1, owed); err != nil {
 			return connect.Value{}, nil, err
 		}
-		if out[i].Value, b, err = read(a, b, depth+1); err != nil {
+		if out[i].Value, b, err = read(a, b, depth+1, owed); err != nil {
 			return connect.Value{}, nil, err
 		}
 	}

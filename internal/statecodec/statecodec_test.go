@@ -4,7 +4,9 @@ package statecodec
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -97,6 +99,16 @@ func TestCorruptValues(t *testing.T) {
 	for name, b := range map[string][]byte{"unknown tag": {99, 0}, "huge array": {tagArray, 255, 255, 255, 255, 15}, "huge text": {tagString, 255, 255, 255, 255, 15}, "deep": deep} {
 		if _, _, err := Read(&a, b); err == nil || !strings.Contains(err.Error(), "stored value is corrupt") {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestNestedCountsCannotClaimTheSameBytes(t *testing.T) {
+	defer testkit.Bounded(t, testkit.Small)()
+	for _, tag := range []byte{tagArray, tagMap} {
+		b := append(bytes.Repeat(binary.AppendUvarint([]byte{tag}, 50_000), 900), make([]byte, 100_000)...)
+		if _, _, err := Read(new(connect.Arena), b); !errors.Is(err, errCorrupt) {
+			t.Error(err)
 		}
 	}
 }

@@ -31,7 +31,9 @@ func (r resolver) array(t *Type, typmod int32, dims, depth int) (form, error) {
 	}
 	if r.modes.NestedArrays {
 		for d.levels = 1; d.levels < dims; d.levels++ {
-			s = connect.NewArray(s).Optional().MustBuild()
+			if s, err = connect.NewArray(s).Optional().Build(); err != nil {
+				return form{}, fmt.Errorf("%d dimensions of %s: %w", dims, t.Name, err)
+			}
 		}
 	}
 	return form{

@@ -5,11 +5,13 @@ package types
 import (
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestArrays(t *testing.T) {
@@ -197,5 +199,32 @@ func TestComposite(t *testing.T) {
 	}
 	if !mustPlan(t, column, Modes{}).Dropped {
 		t.Error("a composite type is not left out")
+	}
+}
+
+func TestTypesThatAreTooLargeForASchema(t *testing.T) {
+	const first = 100_000
+	all := []Type{
+		{OID: oidInt4, Name: "int4", Kind: 'b', TypMod: noMod},
+		{OID: first - 1, Name: "_int4", Kind: 'b', Category: 'A', Elem: oidInt4, TypMod: noMod},
+	}
+	inner := uint32(oidInt4)
+	for level, fields := range []int{200, 200, 1600} {
+		row := Type{OID: first + uint32(level), Name: "row", Kind: 'c'}
+		for i := range fields {
+			row.Fields = append(row.Fields, Field{Name: fmt.Sprint("f", i), OID: inner, TypMod: noMod})
+		}
+		all, inner = append(all, row), row.OID
+	}
+	for want, column := range map[string]Column{
+		"too complex":        {Name: "c", Type: inner, TypMod: noMod},
+		"nested deeper than": {Name: "c", Type: first - 1, TypMod: noMod, Dimensions: 2000},
+	} {
+		t.Run(want, func(t *testing.T) {
+			defer testkit.Bounded(t, testkit.Large)()
+			if _, err := Plan(column, NewCatalog(all), Modes{CompositeStructs: true, NestedArrays: true}); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%.300v", err)
+			}
+		})
 	}
 }

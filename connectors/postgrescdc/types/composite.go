@@ -7,6 +7,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
+	"github.com/connectd/connectd/internal/budget"
 )
 
 // composite returns the form of a composite type: unknown, as in Debezium, or a struct named after
@@ -17,6 +18,7 @@ func (r resolver) composite(t *Type, depth int) (form, error) {
 	}
 	b := connect.NewStruct(t.Namespace + "." + t.Name)
 	d := composite{fields: make([]decoder, len(t.Fields))}
+	var spent budget.Budget
 	for i, field := range t.Fields {
 		f, err := r.resolve(field.OID, field.TypMod, 0, depth+1)
 		if err != nil {
@@ -28,6 +30,9 @@ func (r resolver) composite(t *Type, depth int) (form, error) {
 		s, err := f.begin().Optional().Build()
 		if err != nil {
 			return form{}, fmt.Errorf("field %s of %s: %w", field.Name, t.Name, err)
+		}
+		if !spent.Spend(s.Size()) { // types can share their parts
+			return form{}, fmt.Errorf("type %s: %w", t.Name, spent.Err())
 		}
 		b.Field(field.Name, s)
 		d.fields[i] = f.bound(s)

@@ -31,8 +31,14 @@ type part struct {
 // letters are the supported pattern letters.
 const letters = "GyYMLwWdDFEuaHkKhmsSzZX"
 
+// maxPattern limits the length of a pattern, and with it the work and the text for each record.
+const maxPattern = 1000
+
 // Compile compiles a pattern for formatting and lenient parsing.
 func Compile(pattern string) (*Format, error) {
+	if len(pattern) > maxPattern {
+		return nil, fmt.Errorf("the pattern has %d characters, at most %d", len(pattern), maxPattern)
+	}
 	f := &Format{pattern: pattern, zone: time.UTC}
 	for i := 0; i < len(pattern); {
 		p, n, err := next(pattern[i:])

@@ -24,25 +24,25 @@ type fields struct {
 // CompileStrict, both are errors. The pattern yy means a year from 2000 to 2099.
 func (f *Format) Parse(text string) (int64, error) {
 	if err := f.onlyFormats(); err != nil {
-		return 0, fmt.Errorf("cannot parse %q with pattern %q: %w", text, f.pattern, err)
+		return 0, fmt.Errorf("cannot parse %.200q with pattern %q: %w", text, f.pattern, err)
 	}
 	v := fields{year: 1970, month: 1, day: 1}
 	rest := text
 	for i := range f.parts {
 		n, err := f.parts[i].read(rest, &v, f.strict)
 		if err != nil {
-			return 0, fmt.Errorf("%q does not match pattern %q: %w at %q", text, f.pattern, err, rest)
+			return 0, fmt.Errorf("%.200q does not match pattern %q: %w at %.200q", text, f.pattern, err, rest)
 		}
 		rest = rest[n:]
 	}
 	if f.strict && rest != "" {
-		return 0, fmt.Errorf("%q does not match pattern %q: unexpected %q at the end", text, f.pattern, rest)
+		return 0, fmt.Errorf("%.200q does not match pattern %q: unexpected %.200q at the end", text, f.pattern, rest)
 	}
 	if f.has['w'] && !f.has['d'] && !f.has['D'] {
 		v.setWeek()
 	}
 	if exists := v.resolve(); f.strict && !exists {
-		return 0, fmt.Errorf("%q does not match pattern %q: invalid date or time", text, f.pattern)
+		return 0, fmt.Errorf("%.200q does not match pattern %q: invalid date or time", text, f.pattern)
 	}
 	zone := f.zone
 	if v.zoned {

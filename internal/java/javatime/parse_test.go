@@ -122,3 +122,17 @@ func BenchmarkParse(b *testing.B) {
 		}
 	}
 }
+
+func TestLongPatternsAndTexts(t *testing.T) {
+	defer testkit.Bounded(t, testkit.Small)()
+	if _, err := Compile(strings.Repeat("zzzz ", 3<<20)); err == nil || !strings.Contains(err.Error(), "at most 1000") {
+		t.Errorf("%.200v", err)
+	}
+	f, err := CompileStrict("yyyy-MM-dd", "UTC")
+	testkit.Must(t, err)
+	for _, start := range []string{"", "2023-02-28"} {
+		if _, err := f.Parse(start + strings.Repeat("\x00", 1<<20)); err == nil || len(err.Error()) > 2000 {
+			t.Errorf("%.200v", err)
+		}
+	}
+}
