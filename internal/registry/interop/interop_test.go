@@ -112,8 +112,10 @@ func TestSrclient(t *testing.T) {
 	if l, err := c.GetGlobalCompatibilityLevel(); err != nil || *l != srclient.Backward {
 		t.Errorf("GetGlobalCompatibilityLevel = %v, %v", l, err)
 	}
-	if err := c.DeleteSubject("list", true); err != nil {
-		t.Error(err)
+	for _, permanent := range []bool{false, true} { // the client does not send the soft delete by itself
+		if err := c.DeleteSubject("list", permanent); err != nil {
+			t.Error(err)
+		}
 	}
 	if err := c.DeleteSubjectByVersion("a/b", 2, false); err != nil {
 		t.Error(err)
