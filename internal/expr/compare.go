@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"unicode/utf8"
 
@@ -69,25 +70,58 @@ func equalMaps(a, b connect.Value) bool {
 		return false
 	}
 	var index map[string]connect.Value // so that large maps do not take quadratic time
+	var others map[uint64][]connect.MapEntry
 	if n > fewMembers && b.Kind() == connect.KindMap {
-		index = make(map[string]connect.Value, n)
+		index, others = make(map[string]connect.Value, n), map[uint64][]connect.MapEntry{}
 		for _, e := range slices.Backward(b.Map()) {
 			if hasBytes(e.Key) {
 				index[string(e.Key.Bytes())] = e.Value
+			}
+		}
+		for _, e := range b.Map() {
+			if !hasBytes(e.Key) {
+				h := hashOf(e.Key)
+				others[h] = append(others[h], e)
 			}
 		}
 	}
 	for i := range n {
 		k, v := entryOf(a, i)
 		w, found := index[string(k.Bytes())]
-		if index == nil || !hasBytes(k) {
+		if index == nil {
 			w, found = lookUp(b, k)
+		} else if !hasBytes(k) {
+			w, found = lookUp(connect.Map(others[hashOf(k)]), k)
 		}
 		if !found || !equal(v, w) {
 			return false
 		}
 	}
 	return true
+}
+
+var hashSeed = maphash.MakeSeed()
+
+// hashOf returns the same number for values that are equal.
+func hashOf(v connect.Value) (h uint64) {
+	switch {
+	case hasBytes(v):
+		return maphash.Bytes(hashSeed, v.Bytes())
+	case isNumber(v):
+		return maphash.Comparable(hashSeed, Float(v))
+	case isMap(v):
+		for i := range itemCount(v) {
+			key, value := entryOf(v, i)
+			h += maphash.Comparable(hashSeed, [2]uint64{hashOf(key), hashOf(value)})
+		}
+		return h
+	case v.Kind() == connect.KindArray:
+		for _, e := range v.Array() {
+			h = maphash.Comparable(hashSeed, [2]uint64{h, hashOf(e)})
+		}
+		return h
+	}
+	return maphash.Comparable(hashSeed, [2]any{v.Int(), v.Bool()})
 }
 
 // entryOf returns the i-th member of a map or struct.

@@ -522,3 +522,31 @@ func TestLargeMapsAreComparedInLinearTime(t *testing.T) {
 		}
 	})
 }
+
+func TestMapsWithOtherKeysAreComparedInLinearTime(t *testing.T) {
+	row := connect.NewStruct("").Field("n", connect.Int32Schema).MustBuild()
+	for name, keys := range map[string]func(n int32) (a, b connect.Value){
+		"numbers": func(n int32) (a, b connect.Value) { return connect.Int32(n), connect.Float64(float64(n)) },
+		"dates":   func(n int32) (a, b connect.Value) { return connect.Date(n), connect.Date(n) },
+		"lists": func(n int32) (a, b connect.Value) {
+			return connect.Array([]connect.Value{connect.Int32(n)}), connect.Array([]connect.Value{connect.Int64(int64(n))})
+		},
+		"structs": func(n int32) (a, b connect.Value) {
+			return connect.StructValue(&connect.Struct{Schema: row, Values: []connect.Value{connect.Int32(n)}}),
+				connect.Map([]connect.MapEntry{{Key: connect.String("n"), Value: connect.Int32(n)}})
+		},
+	} {
+		const n = 50_000
+		entries, reversed := make([]connect.MapEntry, n), make([]connect.MapEntry, n)
+		for i := range int32(n) {
+			a, b := keys(i)
+			entries[i], reversed[n-1-i] = connect.MapEntry{Key: a, Value: connect.Int32(i)}, connect.MapEntry{Key: b, Value: connect.Int32(i)}
+		}
+		testkit.BoundedWork(t, func() {
+			same := equal(connect.Map(entries), connect.Map(reversed))
+			if reversed[0].Value = connect.Null(); !same || equal(connect.Map(entries), connect.Map(reversed)) {
+				t.Errorf("%s: the order of members counts, or their values do not", name)
+			}
+		})
+	}
+}
