@@ -298,7 +298,7 @@ func TestDefaultsAndKeysOfEnvelopesAreBounded(t *testing.T) {
 }
 
 func TestMembersInAnotherOrderAreFoundInLinearTime(t *testing.T) {
-	const fields, objects = 20_000, 8
+	const fields, objects = 10_000, 24
 	members := make([]string, fields)
 	for i := range members {
 		members[i] = fmt.Sprintf(`"f%d":%d`, fields+1-i, fields+1-i) // without the first field, and with an unknown one

@@ -159,24 +159,31 @@ func TestAfterClose(t *testing.T) {
 }
 
 // TestComparisonsStopWhenTheClientHasLeft sends a schema that would be compared with hundreds of
-// large versions.
+// versions, each of which refers to a large schema.
 func TestComparisonsStopWhenTheClientHasLeft(t *testing.T) {
 	store := registrytest.NewMemoryStore()
 	s := open(t, store)
+	register(t, s, "large", record(5000))
+	version := func(name string) string {
+		schema := `{"type":"record","name":"A","fields":[{"name":"r","type":"R"},{"name":"` + name + `","type":"int","default":0}]}`
+		return fmt.Sprintf(`{"schema":%q,"references":[{"name":"R","subject":"large","version":1}]}`, schema)
+	}
 	ask(s, []string{"PUT /config", `{"compatibility":"FULL_TRANSITIVE"}`})
-	register(t, s, "a", record(5000))
+	ask(s, []string{"POST /subjects/a/versions", version("first")})
 	records := store.Records()
 	first := records[len(records)-1]
 	for n := 2; n <= 500; n++ {
-		numbered := strings.NewReplacer(`"version":1`, fmt.Sprint(`"version":`, n))
-		records = append(records, server.Record{Key: []byte(numbered.Replace(string(first.Key))), Value: []byte(numbered.Replace(string(first.Value)))})
+		number := func(text []byte) []byte {
+			return bytes.Replace(text, []byte(`"a","version":1`), fmt.Append(nil, `"a","version":`, n), 1)
+		}
+		records = append(records, server.Record{Key: number(first.Key), Value: number(first.Value)})
 	}
 	store = registrytest.NewMemoryStore(records...)
 	s = open(t, store)
 	if got := ask(s, []string{"GET /subjects/a/versions/500"}); got[0] != "200" {
 		t.Fatalf("%.300s", got)
 	}
-	body := post("", strings.Replace(record(5000), `"fields":[`, `"fields":[{"name":"more","type":"int","default":0},`, 1))[1]
+	body := version("other")
 	left, leave := context.WithCancel(t.Context())
 	leave()
 	for _, path := range []string{"/compatibility/subjects/a/versions", "/subjects/a", "/subjects/a/versions"} {
