@@ -19,9 +19,10 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/server"
 )
 
@@ -114,7 +115,7 @@ func checkFile(ctx context.Context, w io.Writer, plugins server.Plugins, path st
 func checkConflicts(ctx context.Context, w io.Writer, plugins server.Plugins, url, path string) bool {
 	c, err := config.ReadConnector(path)
 	class := c.Config["connector.class"]
-	if err != nil || !worker.HasResources(plugins.Offline(), class) {
+	if err != nil || !resources.Declared(plugins.Offline(), class) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
@@ -139,7 +140,7 @@ func checkWorker(ctx context.Context, w io.Writer, url string) error {
 	}
 	var names []string
 	var all map[string]struct {
-		Status worker.Status `json:"status"`
+		Status status.Status `json:"status"`
 	}
 	if err := cmp.Or(c.Get(ctx, "/connectors", &names), c.Get(ctx, "/connectors?expand=status", &all)); err != nil {
 		return err
@@ -244,7 +245,7 @@ func (d *diagnosis) warnings(what string, all []connect.Warning) {
 	}
 }
 
-func (d *diagnosis) connector(s worker.Status) {
+func (d *diagnosis) connector(s status.Status) {
 	switch s.Connector.State {
 	case "FAILED":
 		d.failed("connector "+s.Name+" is FAILED", s.Connector.Trace)

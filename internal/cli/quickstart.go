@@ -90,13 +90,13 @@ func quickstart(ctx context.Context, plugins server.Plugins, dir string, out io.
 	}
 	o := server.Options{Plugins: plugins, Settings: settings, Unknown: unknown, Out: io.Discard, NoAudit: true}
 	return server.Run(ctx, o, func(ctx context.Context, d *server.Daemon) error {
-		if err := d.Worker().Write(ctx, quickstartInput, browse.NewRecords{Create: true}); err != nil {
+		if err := d.Worker().Topics.Write(ctx, quickstartInput, browse.NewRecords{Create: true}); err != nil {
 			return err
 		}
 		if err := d.Apply(ctx, files); err != nil {
 			return err
 		}
-		if err := d.Worker().SetTarget(ctx, files[0].Name, topics.Started); err != nil { // an earlier run may have stopped it
+		if err := d.Worker().Connectors.SetTarget(ctx, files[0].Name, topics.Started); err != nil { // an earlier run may have stopped it
 			return err
 		}
 		go (&tour{d: d, out: out, name: files[0].Name, dir: dir}).run(ctx)
@@ -141,14 +141,14 @@ func (t *tour) run(ctx context.Context) {
 	}
 	fmt.Fprintf(t.out, "Payments are being added up; the first result comes in a few seconds. Next: %s\n", next[0])
 	q := browse.Query{}
-	if old, err := t.d.Worker().Records(ctx, quickstartOutput, q); err == nil { // of an earlier run
+	if old, err := t.d.Worker().Topics.Records(ctx, quickstartOutput, q); err == nil { // of an earlier run
 		q.From, _ = browse.ParsePositions(old.Next) // it is the text of positions
 	}
 	for n := 1; backoff.Wait(ctx, 400*time.Millisecond); {
-		if err := t.d.Worker().Write(ctx, quickstartInput, payments()); err != nil {
+		if err := t.d.Worker().Topics.Write(ctx, quickstartInput, payments()); err != nil {
 			continue // the worker is stopping, or logs what is wrong with the broker
 		}
-		found, err := t.d.Worker().Records(ctx, quickstartOutput, q)
+		found, err := t.d.Worker().Topics.Records(ctx, quickstartOutput, q)
 		if err != nil || len(found.Records) == 0 {
 			continue // there is no result yet
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/server"
 )
 
@@ -51,7 +51,7 @@ func validateAll(w io.Writer, plugins server.Plugins, f settingsFlags, files []s
 		c, _ := config.ReadConnector(f) // validateFile reports the error
 		configs[i] = c.Config
 	}
-	conflicts := worker.Conflicts(check.Plugins, check.Providers, configs)
+	conflicts := resources.Compare(check.Plugins, check.Providers, configs)
 	for i, f := range files {
 		if !printConflicts(w, f, conflicts[i]) || !validateFile(w, check, f) {
 			bad++

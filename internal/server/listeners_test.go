@@ -203,9 +203,16 @@ func TestInvalidBasicAuth(t *testing.T) {
 	}
 }
 
+// parts are those of a herder that a request to pause needs.
+type parts interface {
+	rest.Worker
+	rest.Catalog
+	rest.Connectors
+}
+
 // follower is the herder of a worker that is not the leader.
 type follower struct {
-	rest.Herder
+	parts
 	leader string
 }
 
@@ -217,7 +224,7 @@ func (f follower) SigningKey() []byte { return []byte("k") }
 
 // first is the herder of the leader.
 type first struct {
-	rest.Herder
+	parts
 	url *string
 }
 
@@ -239,11 +246,11 @@ func TestWorkersWithTLS(t *testing.T) {
 		"listeners.https.ssl.truststore.location": stores + "trust.jks", "listeners.https.ssl.client.auth": "required",
 	}
 	var urls []string
-	serve := func(settings map[string]string, h rest.Herder) {
+	serve := func(settings map[string]string, h parts) {
 		d := &Daemon{settings: load(t, settings)}
 		testkit.Must(t, d.openListeners("listeners", rest.Whole))
 		server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &rest.Levels{}, Peers: d.peers})
-		server.SetHerder(h)
+		server.SetHerder(&rest.Herder{Worker: h, Catalog: h, Connectors: h})
 		go func() { _ = server.Serve(d.listeners[0]) }()
 		t.Cleanup(func() { testkit.Must(t, server.Close(context.Background())) })
 		urls = append(urls, d.listeners[0].scheme+d.listeners[0].Addr().String())

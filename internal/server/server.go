@@ -19,6 +19,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest"
@@ -70,7 +71,7 @@ type Daemon struct {
 	schemas *Registry
 	server  *rest.Server
 	served  chan error
-	worker  *worker.Worker
+	worker  *worker.Herder
 }
 
 // Options are what a daemon is started with.
@@ -122,7 +123,7 @@ func Run(ctx context.Context, o Options, started func(context.Context, *Daemon) 
 func (d *Daemon) URL() string { return d.listeners[0].scheme + d.listeners[0].Addr().String() }
 
 // Worker returns the worker.
-func (d *Daemon) Worker() *worker.Worker { return d.worker }
+func (d *Daemon) Worker() *worker.Herder { return d.worker }
 
 func (d *Daemon) start(ctx context.Context) error {
 	var err error
@@ -181,7 +182,7 @@ func (d *Daemon) start(ctx context.Context) error {
 	if err := d.announce(); err != nil {
 		return err
 	}
-	d.server.SetHerder(d.worker)
+	d.server.SetHerder(rest.HerderOf(d.worker))
 	return nil
 }
 
@@ -242,15 +243,15 @@ func (d *Daemon) Apply(ctx context.Context, files []config.ConnectorFile) error 
 	for _, f := range files {
 		var err error
 		if f.InitialState != "" {
-			_, err = d.worker.Create(ctx, f.Name, f.Config, targetOf(f.InitialState))
+			_, err = d.worker.Connectors.Create(ctx, f.Name, f.Config, targetOf(f.InitialState))
 			var p *problem.Error
 			if errors.As(err, &p) && p.Status == 409 {
-				_, _, err = d.worker.Put(ctx, f.Name, f.Config)
+				_, _, err = d.worker.Connectors.Put(ctx, f.Name, f.Config)
 			}
 		} else {
-			_, _, err = d.worker.Put(ctx, f.Name, f.Config)
+			_, _, err = d.worker.Connectors.Put(ctx, f.Name, f.Config)
 		}
-		if errors.Is(err, worker.ErrNotLeader) {
+		if errors.Is(err, catalog.ErrNotLeader) {
 			d.warnings.Add("connector_file_ignored", f.Path, "The connector was not changed, since another worker is the leader of the group. Give the file to that one, or send the configuration to the REST API of any worker.", 1)
 			continue
 		}

@@ -182,7 +182,7 @@ func TestPostgresLayersPointDownward(t *testing.T) {
 
 // isTestSupport names the packages that exist for tests and may look everywhere.
 func isTestSupport(path string) bool {
-	return strings.HasPrefix(path, "connect/connecttest/") || strings.HasPrefix(path, "internal/broker/brokertest/") || strings.HasPrefix(path, "internal/testkit/") || strings.HasPrefix(path, "internal/postgres/pgtest/") ||
+	return strings.HasPrefix(path, "connect/connecttest/") || strings.HasPrefix(path, "internal/broker/brokertest/") || strings.Contains(path, "/catalogtest/") || strings.HasPrefix(path, "internal/testkit/") || strings.HasPrefix(path, "internal/postgres/pgtest/") ||
 		strings.HasPrefix(path, "transforms/internal/steptest/") ||
 		strings.HasPrefix(path, "internal/registry/registrytest/") || strings.HasPrefix(path, "test/") || strings.HasPrefix(path, "bench/")
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/resources"
 )
 
 // dropEffect says what dropping means for a connector.
@@ -48,7 +48,7 @@ func (s *session) delete(ctx context.Context, name string, drop, offer bool) err
 	if drop {
 		path += "?drop=true"
 	}
-	var done worker.Dropped
+	var done resources.Dropped
 	if err := s.Call(ctx, http.MethodDelete, path, nil, &done); err != nil {
 		return s.Suggest(ctx, name, err)
 	}
@@ -58,7 +58,7 @@ func (s *session) delete(ctx context.Context, name string, drop, offer bool) err
 	if drop {
 		return s.printDropped(name, done)
 	}
-	var left []worker.Leftover
+	var left []resources.Leftover
 	if err := s.Get(ctx, leftoversPath(name), &left); client.Unsupported(err) || err == nil && len(left) == 0 {
 		return nil
 	} else if err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 func newDescribe() *cobra.Command {
@@ -39,12 +39,12 @@ func newDescribe() *cobra.Command {
 
 // description is everything that a worker reports about a connector. What it does not support is nil.
 type description struct {
-	Status   worker.Status     `json:"status"`
+	Status   status.Status     `json:"status"`
 	Config   map[string]string `json:"config"`
 	Topics   []string          `json:"topics"`
 	Offsets  []position        `json:"offsets"`
-	Pipeline *worker.Pipeline  `json:"pipeline,omitempty"`
-	Activity *worker.Summary   `json:"activity,omitempty"`
+	Pipeline *status.Pipeline  `json:"pipeline,omitempty"`
+	Activity *status.Summary   `json:"activity,omitempty"`
 	// Missing are errors of parts that the worker could not report.
 	Missing []string `json:"missing,omitempty"`
 }
@@ -71,13 +71,13 @@ func (s *session) description(ctx context.Context, name string) (*description, e
 	if optional(path("offsets"), &offsets) {
 		d.Offsets = offsets.Offsets
 	}
-	var pipeline worker.Pipeline
+	var pipeline status.Pipeline
 	if optional("/connectd/v1"+path("pipeline"), &pipeline) {
 		d.Pipeline = &pipeline
 	}
-	var overview worker.Overview
+	var overview status.Overview
 	if optional("/connectd/v1/connectors", &overview) {
-		if i := slices.IndexFunc(overview.Connectors, func(c worker.Summary) bool { return c.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(overview.Connectors, func(c status.Summary) bool { return c.Name == name }); i >= 0 {
 			d.Activity = &overview.Connectors[i]
 		}
 	}
@@ -95,7 +95,7 @@ func (d *description) text(name string) string {
 	connector := d.Status.Connector
 	field("Name", name)
 	field("Class", strings.TrimSpace(connect.SimpleName(d.Config["connector.class"])+" "+connector.Version)+", "+cmp.Or(d.Status.Type, "unknown type"))
-	field("State", state(worker.InstanceStatus{State: d.Status.State(), WorkerID: connector.WorkerID}))
+	field("State", state(status.InstanceStatus{State: d.Status.State(), WorkerID: connector.WorkerID}))
 	if d.Pipeline != nil {
 		field("Reads", d.Pipeline.From)
 		field("Writes", d.Pipeline.To)
@@ -125,7 +125,7 @@ func (d *description) text(name string) string {
 	return out.String()
 }
 
-func state(s worker.InstanceStatus) string {
+func state(s status.InstanceStatus) string {
 	if s.WorkerID == "" {
 		return cmp.Or(s.State, "UNASSIGNED")
 	}
@@ -135,12 +135,12 @@ func state(s worker.InstanceStatus) string {
 // failures says why the connector or its tasks have failed, and what to do.
 func (d *description) failures(out *strings.Builder, name string) {
 	var shown []string
-	show := func(what string, s worker.InstanceStatus) {
+	show := func(what string, s status.InstanceStatus) {
 		if s.State != failed {
 			return
 		}
 		why := reason(s.Trace)
-		if a := d.Activity; a != nil && a.Error != "" && worker.Advise(s.Trace) != nil {
+		if a := d.Activity; a != nil && a.Error != "" && status.Advise(s.Trace) != nil {
 			why = a.Error
 		}
 		if !slices.Contains(shown, why) {
@@ -177,8 +177,8 @@ func reason(trace string) string {
 }
 
 // advice says how to recover from a failure.
-func (d *description) advice(name string, s worker.InstanceStatus) string {
-	a, first := worker.Advise(s.Trace), ""
+func (d *description) advice(name string, s status.InstanceStatus) string {
+	a, first := status.Advise(s.Trace), ""
 	if a != nil {
 		first = a.Text + "\n"
 	}

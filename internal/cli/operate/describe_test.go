@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // javaTrace is what Kafka Connect reports for a record that a converter cannot read.
@@ -37,13 +37,13 @@ func TestReason(t *testing.T) {
 }
 
 func TestAdviceFitsTheFailure(t *testing.T) {
-	at := func(trace string, next int64) worker.InstanceStatus {
-		return worker.InstanceStatus{State: failed, Trace: trace, NextRestart: next}
+	at := func(trace string, next int64) status.InstanceStatus {
+		return status.InstanceStatus{State: failed, Trace: trace, NextRestart: next}
 	}
 	for _, c := range []struct {
 		name   string
 		typ    string
-		status worker.InstanceStatus
+		status status.InstanceStatus
 		want   string
 	}{
 		{"a source of Kafka Connect has no dead letter queue", "source", at(javaTrace, 0), "connectd patch a errors.tolerance=all errors.log.enable=true"},
@@ -55,7 +55,7 @@ func TestAdviceFitsTheFailure(t *testing.T) {
 		{"other causes", "sink", at("no such table", 0), "connectd restart a --failed-only"},
 		{"automatic restarts", "sink", at("connection refused", 1000), "automatically at 00:00:01 UTC"},
 	} {
-		d := &description{Status: worker.Status{Type: c.typ}}
+		d := &description{Status: status.Status{Type: c.typ}}
 		if got := d.advice("a", c.status); !strings.Contains(got, c.want) {
 			t.Errorf("%s: the advice is %q, want %q", c.name, got, c.want)
 		}

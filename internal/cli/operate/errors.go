@@ -15,8 +15,8 @@ import (
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 func newErrors() *cobra.Command {
@@ -161,9 +161,9 @@ func (s *session) printFailures(name, queue string, found []failedRecord, config
 
 // skipsAll reports whether a connector has failed in a way that errors.tolerance=all would skip all records.
 func (s *session) skipsAll(ctx context.Context, name string) bool {
-	var status worker.Status
-	return s.Get(ctx, client.Path("connectors", name, "status"), &status) == nil && slices.ContainsFunc(status.Tasks, func(t worker.TaskStatus) bool {
-		a := worker.Advise(t.Trace)
+	var st status.Status
+	return s.Get(ctx, client.Path("connectors", name, "status"), &st) == nil && slices.ContainsFunc(st.Tasks, func(t status.TaskStatus) bool {
+		a := status.Advise(t.Trace)
 		return a != nil && !a.Skip
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/replay"
 )
 
 // replayQuery has the flags of errors that are about replays.
@@ -26,7 +26,7 @@ type replayQuery struct {
 
 // replay lets a connector process error records again.
 func (s *session) replay(ctx context.Context, name string, q *replayQuery) error {
-	body := worker.ReplayRequest{Records: q.records, To: q.to, DryRun: q.dryRun}
+	body := replay.ReplayRequest{Records: q.records, To: q.to, DryRun: q.dryRun}
 	if slices.Contains(q.records, "all") {
 		if len(q.records) > 1 {
 			return exit.Invalidf("--replay takes either all or a list of records")
@@ -46,10 +46,10 @@ func (s *session) replay(ctx context.Context, name string, q *replayQuery) error
 }
 
 // requestReplay repeats a request until it has reached the end of the queue.
-func (s *session) requestReplay(ctx context.Context, name string, body worker.ReplayRequest) (*worker.Replay, error) {
-	var out worker.Replay
+func (s *session) requestReplay(ctx context.Context, name string, body replay.ReplayRequest) (*replay.Replay, error) {
+	var out replay.Replay
 	for {
-		var page worker.Replay
+		var page replay.Replay
 		if err := s.Call(ctx, http.MethodPost, client.Path("connectd", "v1", "connectors", name, "replay"), body, &page); err != nil {
 			return nil, s.additions(s.Suggest(ctx, name, err))
 		}
@@ -61,7 +61,7 @@ func (s *session) requestReplay(ctx context.Context, name string, body worker.Re
 }
 
 // confirmReplay asks whether to write the records, and limits the request to those that it has asked about.
-func (s *session) confirmReplay(ctx context.Context, name string, body *worker.ReplayRequest) error {
+func (s *session) confirmReplay(ctx context.Context, name string, body *replay.ReplayRequest) error {
 	trial := *body
 	trial.DryRun = true
 	plan, err := s.requestReplay(ctx, name, trial)
@@ -81,7 +81,7 @@ func (s *session) confirmReplay(ctx context.Context, name string, body *worker.R
 }
 
 // targets returns how many records can be replayed, and their topics.
-func targets(r *worker.Replay) (n int, topics []string) {
+func targets(r *replay.Replay) (n int, topics []string) {
 	found := map[string]bool{}
 	for _, record := range r.Records {
 		if record.Reason == "" {
@@ -92,7 +92,7 @@ func targets(r *worker.Replay) (n int, topics []string) {
 }
 
 // printReplay returns an error if records were to be replayed, but none was.
-func (s *session) printReplay(name string, out *worker.Replay, dryRun bool) error {
+func (s *session) printReplay(name string, out *replay.Replay, dryRun bool) error {
 	sent, _ := targets(out)
 	err := s.print(out, func() error {
 		var rows [][]string
@@ -120,7 +120,7 @@ func (s *session) markReplayed(ctx context.Context, name string, found []failedR
 	if len(found) == 0 {
 		return nil
 	}
-	var answer struct{ Replayed map[int32]worker.OffsetSet }
+	var answer struct{ Replayed map[int32]replay.OffsetSet }
 	if err := s.Get(ctx, client.Path("connectd", "v1", "connectors", name, "replay"), &answer); err != nil {
 		return err
 	}

@@ -14,8 +14,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
+	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 func newGet(plugins func() *connect.Plugins) *cobra.Command {
@@ -37,8 +38,8 @@ func newGet(plugins func() *connect.Plugins) *cobra.Command {
 
 // listed is a connector in the response of GET /connectors?expand=….
 type listed struct {
-	Status worker.Status
-	Info   worker.Info
+	Status status.Status
+	Info   admin.Info
 }
 
 func (s *session) getAll(ctx context.Context) error {
@@ -105,7 +106,7 @@ func row(name string, c listed) []string {
 }
 
 // taskStates counts the tasks by state: 2 RUNNING, 1 FAILED.
-func taskStates(tasks []worker.TaskStatus) string {
+func taskStates(tasks []status.TaskStatus) string {
 	counts := map[string]int{}
 	for _, t := range tasks {
 		counts[t.State]++
@@ -122,6 +123,6 @@ func taskStates(tasks []worker.TaskStatus) string {
 
 const failed = "FAILED"
 
-func hasFailed(s worker.Status) bool {
+func hasFailed(s status.Status) bool {
 	return s.State() == failed
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/resources"
 )
 
 func newLeftovers() *cobra.Command {
@@ -20,7 +20,7 @@ func newLeftovers() *cobra.Command {
 		long:    "Lists what deleted and changed connectors have left in other systems, such as replication slots, with the commands that\nremove it.",
 		example: "  connectd leftovers list",
 		run: func(ctx context.Context, s *session, _ []string) error {
-			var all []worker.Leftover
+			var all []resources.Leftover
 			if err := s.Get(ctx, leftoversPath(), &all); err != nil {
 				return s.additions(err)
 			}
@@ -59,7 +59,7 @@ func leftoversPath(more ...string) string {
 	return client.Path(append([]string{"connectd", "v1", "leftovers"}, more...)...)
 }
 
-func (s *session) printLeftovers(all []worker.Leftover) error {
+func (s *session) printLeftovers(all []resources.Leftover) error {
 	if len(all) == 0 {
 		return s.printf("No connector has left anything.\n")
 	}
@@ -71,7 +71,7 @@ func (s *session) printLeftovers(all []worker.Leftover) error {
 }
 
 func (s *session) dropLeftovers(ctx context.Context, name string) error {
-	var done worker.Dropped
+	var done resources.Dropped
 	if err := s.Call(ctx, http.MethodPost, leftoversPath(name, "drop"), nil, &done); err != nil {
 		return s.additions(err)
 	}
@@ -79,7 +79,7 @@ func (s *session) dropLeftovers(ctx context.Context, name string) error {
 }
 
 // printDropped returns an error if something is left.
-func (s *session) printDropped(name string, done worker.Dropped) error {
+func (s *session) printDropped(name string, done resources.Dropped) error {
 	var b strings.Builder
 	for _, l := range done.Dropped {
 		b.WriteString(name + ": dropped the " + l.Title() + "\n")

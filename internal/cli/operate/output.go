@@ -14,7 +14,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // formats are the values of --output.
@@ -159,7 +159,7 @@ func yamlScalar(token json.Token) string {
 func cpuText(processors float64) string { return strconv.FormatFloat(100*processors, 'f', 1, 64) + "%" }
 
 // lagText returns the lag in records, or in bytes of WAL; "" if it is unknown.
-func lagText(c *worker.Summary) string {
+func lagText(c *status.Summary) string {
 	switch {
 	case c.Lag != nil:
 		return strconv.FormatInt(*c.Lag, 10) + " records"

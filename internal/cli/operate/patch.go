@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/admin"
 )
 
 func newPatch(plugins func() *connect.Plugins) *cobra.Command {
@@ -51,7 +51,7 @@ func (s *session) patch(ctx context.Context, plugins *connect.Plugins, name stri
 	if err := s.Get(ctx, path, &old); err != nil {
 		return s.Suggest(ctx, name, err)
 	}
-	var info worker.Info
+	var info admin.Info
 	err := s.Call(ctx, http.MethodPatch, path, patch, &info)
 	if client.Unsupported(err) { // Kafka Connect before 3.8
 		wanted := maps.Clone(old)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/process"
 )
 
@@ -53,25 +53,25 @@ func (s *session) transition(ctx context.Context, name, verb, state string, time
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var status worker.Status
+	var st status.Status
 	err := process.Until(ctx, nil, 100*time.Millisecond, name+" is "+state, func(ctx context.Context) error {
-		status = worker.Status{}
-		if err := s.Get(ctx, client.Path("connectors", name, "status"), &status); err != nil {
+		st = status.Status{}
+		if err := s.Get(ctx, client.Path("connectors", name, "status"), &st); err != nil {
 			return err
 		}
-		return missing(status, state)
+		return missing(st, state)
 	})
 	if err != nil {
 		return exit.Environmentf("%w", err)
 	}
-	if hasFailed(status) {
+	if hasFailed(st) {
 		return exit.Environmentf("%s has FAILED: connectd describe %s shows why", name, name)
 	}
 	return s.printf("%s: %s\n", name, state)
 }
 
 // missing returns what is still to happen until a connector has reached a state; nil if it has. Failed tasks stay so.
-func missing(s worker.Status, state string) error {
+func missing(s status.Status, state string) error {
 	if s.Connector.State != state && s.Connector.State != failed {
 		return fmt.Errorf("it is %s", s.Connector.State)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 func newRestart() *cobra.Command {
@@ -36,16 +36,16 @@ func newRestart() *cobra.Command {
 }
 
 func (s *session) restart(ctx context.Context, name string, onlyFailed bool) error {
-	var status worker.Status
+	var st status.Status
 	path := client.Path("connectors", name, "restart") + fmt.Sprintf("?includeTasks=true&onlyFailed=%t", onlyFailed)
-	if err := s.Call(ctx, http.MethodPost, path, nil, &status); err != nil {
+	if err := s.Call(ctx, http.MethodPost, path, nil, &st); err != nil {
 		return s.Suggest(ctx, name, err)
 	}
 	var restarted []string
-	if status.Connector.State == "RESTARTING" {
+	if st.Connector.State == "RESTARTING" {
 		restarted = append(restarted, "the connector")
 	}
-	for _, t := range status.Tasks {
+	for _, t := range st.Tasks {
 		if t.State == "RESTARTING" {
 			restarted = append(restarted, fmt.Sprintf("task %d", t.ID))
 		}

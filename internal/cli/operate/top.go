@@ -20,7 +20,7 @@ import (
 
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 func newTop() *cobra.Command {
@@ -52,8 +52,8 @@ func newTop() *cobra.Command {
 const samplesAveraged = 2
 
 // activity returns the connectors with their latest samples. next is that of the previous response.
-func (s *session) activity(ctx context.Context, next int64) (worker.Overview, error) {
-	var out worker.Overview
+func (s *session) activity(ctx context.Context, next int64) (status.Overview, error) {
+	var out status.Overview
 	err := s.Get(ctx, "/connectd/v1/connectors?since="+strconv.FormatInt(max(0, next-samplesAveraged), 10), &out)
 	return out, s.additions(err)
 }
@@ -97,7 +97,7 @@ func (s *session) top(ctx context.Context, interval time.Duration, width, height
 		if !backoff.Wait(ctx, interval) {
 			return nil
 		}
-		var latest worker.Overview
+		var latest status.Overview
 		if latest, err = s.activity(ctx, all.Next); err == nil {
 			all = latest
 		}
@@ -118,9 +118,9 @@ func fit(text string, width, height int) string {
 }
 
 // frame returns the table.
-func (s *session) frame(all worker.Overview) string {
+func (s *session) frame(all status.Overview) string {
 	type busy struct {
-		worker.Summary
+		status.Summary
 		rate float64
 	}
 	var list []*busy

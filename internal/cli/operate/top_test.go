@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 func TestFrame(t *testing.T) {
 	lag, wal := int64(7), int64(3<<20)
-	all := worker.Overview{IntervalMs: 5000, Connectors: []worker.Summary{
+	all := status.Overview{IntervalMs: 5000, Connectors: []status.Summary{
 		{Name: "idle", State: "RUNNING", Samples: [][3]int64{{0, 0, 0}}},
 		{Name: "slow", State: "RUNNING", Samples: [][3]int64{{9999, 0, 0}, {5, 5, 0}, {10, 10, 0}}, Lag: &lag, Warnings: []string{"one\ntwo"}},
 		{Name: "fast", State: "RUNNING", Samples: [][3]int64{{5000, 5000, 0}}, LagBytes: &wal, CPU: 0.25, Memory: 2 << 20},

@@ -17,8 +17,8 @@ import (
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 func newTopics() *cobra.Command {
@@ -73,8 +73,8 @@ func (s *session) additions(err error) error {
 	return err
 }
 
-func (s *session) topics(ctx context.Context) ([]worker.TopicInfo, error) {
-	var all []worker.TopicInfo
+func (s *session) topics(ctx context.Context) ([]topicadmin.TopicInfo, error) {
+	var all []topicadmin.TopicInfo
 	return all, s.additions(s.Get(ctx, "/connectd/v1/topics", &all))
 }
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/replay"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -72,8 +72,8 @@ func (p *Plan) translate(translate connect.OffsetTranslator, id func(topic strin
 	for _, o := range p.offsets {
 		before := o.Position
 		switch {
-		case worker.IsReplayKey(o.Connector):
-			o.Position = worker.TranslateReplayed(o.Position, id, translate)
+		case replay.IsKey(o.Connector):
+			o.Position = replay.Translate(o.Position, id, translate)
 		case runtime.IsTopicInput(o.Position.Partition):
 			o.Position = runtime.TranslateTopicInput(o.Position, translate)
 		default:

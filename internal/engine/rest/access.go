@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 )
 
 // Anonymous is the name of a user who has neither a password nor a client certificate, as in Kafka.
@@ -67,7 +67,7 @@ func (s *Server) fromPeer(r *http.Request) error {
 	if h == nil {
 		return noSessionKey()
 	}
-	return s.signed.verify(h, r)
+	return s.signed.verify(h.Catalog, h.Worker.URL(), r)
 }
 
 // protect adds authentication and the audit log to a handler.
@@ -132,7 +132,7 @@ func (c *caller) unlimited() bool { return c.seesRecords(allConnectors) }
 
 // checkTopic returns an error unless the caller has a right for one of the connectors that use a topic, or for all
 // connectors.
-func (c *caller) checkTopic(h Herder, need right, topic string) error {
+func (c *caller) checkTopic(h *Herder, need right, topic string) error {
 	if c.topics(h, need)(topic) {
 		return nil
 	}
@@ -140,16 +140,16 @@ func (c *caller) checkTopic(h Herder, need right, topic string) error {
 }
 
 // topics returns which topics the caller has a right for.
-func (c *caller) topics(h Herder, need right) func(topic string) bool {
+func (c *caller) topics(h *Herder, need right) func(topic string) bool {
 	if c.roles.allow(c.user, need, allConnectors) {
 		return func(string) bool { return true }
 	}
 	used := map[string]bool{}
-	for _, name := range h.Names() {
+	for _, name := range h.Catalog.Names() {
 		if !c.roles.allow(c.user, need, name) {
 			continue
 		}
-		list, err := h.Topics(name)
+		list, err := h.Topics.ActiveTopics(name)
 		if err != nil {
 			continue // topics are not tracked
 		}
@@ -163,13 +163,13 @@ func (c *caller) topics(h Herder, need right) func(topic string) bool {
 	}
 }
 
-func (c *caller) ownTopics(h Herder, need right) worker.OwnTopics {
-	return h.OwnTopics(func(name string) bool { return c.roles.allow(c.user, need, name) })
+func (c *caller) ownTopics(h *Herder, need right) topicadmin.OwnTopics {
+	return h.Topics.OwnTopics(func(name string) bool { return c.roles.allow(c.user, need, name) })
 }
 
 // checkRecords is like checkTopic for reading. Of a dead letter queue that may have other records too, the caller can read
 // those that the returned connectors have written; nil stands for all records.
-func (c *caller) checkRecords(h Herder, topic string) (connectors []string, err error) {
+func (c *caller) checkRecords(h *Herder, topic string) (connectors []string, err error) {
 	if err = c.checkTopic(h, records, topic); err != nil {
 		if connectors = c.ownTopics(h, records).Shared[topic]; connectors != nil {
 			return connectors, nil

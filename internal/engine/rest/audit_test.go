@@ -22,7 +22,7 @@ func TestAuditLogEndsOnlyWithATrace(t *testing.T) {
 			levels := &Levels{}
 			levels.Set("OFF")
 			s := New(Options{Plugins: &connect.Plugins{}, Levels: levels, Log: slog.New(levels.Handler(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: Everything})))})
-			s.SetHerder(&tenants{})
+			s.SetHerder(partsOf(&tenants{}))
 			for range 2 { // the second time, it may be off already
 				log.Reset()
 				ask(s, "PUT", "/admin/loggers/"+logger, `{"level":"`+name+`"}`)
@@ -47,7 +47,7 @@ func TestAuditLogHasChangesFromOtherWorkers(t *testing.T) {
 	levels := &Levels{}
 	s := New(Options{Plugins: &connect.Plugins{}, Levels: levels, Log: slog.New(levels.Handler(slog.NewTextHandler(&log, nil)))})
 	h := &herder{keys: [][]byte{[]byte("0123456789abcdef0123456789abcdef")}}
-	s.SetHerder(h)
+	s.SetHerder(partsOf(h))
 	const body = `{"level":"OFF"}`
 	r := httptest.NewRequest("POST", internalPath+"loggers/audit", strings.NewReader(body))
 	testkit.Must(t, s.signed.sign(h, r, h.URL(), []byte(body)))
@@ -68,7 +68,7 @@ func (*snapshotting) Positions(context.Context, string) ([]connect.Position, err
 
 func TestKeysInOffsetsNeedTheRightForRecords(t *testing.T) {
 	s, _ := protected(t)
-	s.herder = &snapshotting{}
+	s.herder = partsOf(&snapshotting{})
 	for user, shown := range map[string]bool{"viewer": false, "ops": false, "support": true, "admin": true} {
 		body := askAs(s, user, "GET", "/connectors/orders-in/offsets", "").Body.String()
 		if strings.Contains(body, "key-marker") != shown || !strings.Contains(body, `"lsn":17`) {

@@ -12,12 +12,12 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/worker"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
-func createConnector(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func createConnector(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	req, err := decodeCreate(r)
 	if err != nil {
 		return nil, err
@@ -25,7 +25,7 @@ func createConnector(ctx context.Context, h Herder, r *http.Request) (any, error
 	if err := callerOf(ctx).check(change, req.name); err != nil {
 		return nil, err
 	}
-	info, err := h.Create(ctx, req.name, req.config, req.target, req.offsets...)
+	info, err := h.Connectors.Create(ctx, req.name, req.config, req.target, req.offsets...)
 	if err != nil {
 		return nil, err
 	}
@@ -40,20 +40,20 @@ func location(r *http.Request, name string) string {
 	return scheme + r.Host + "/connectors/" + url.PathEscape(name)
 }
 
-func getConnector(_ context.Context, h Herder, r *http.Request) (any, error) {
-	return h.Info(r.PathValue("name"))
+func getConnector(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	return h.Connectors.Info(r.PathValue("name"))
 }
 
-func getConfig(_ context.Context, h Herder, r *http.Request) (any, error) {
-	info, err := h.Info(r.PathValue("name"))
+func getConfig(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	info, err := h.Connectors.Info(r.PathValue("name"))
 	return &reply{status: http.StatusOK, etag: etag(info), body: info.Config}, err
 }
 
 // etag returns the entity tag of a configuration.
-func etag(info worker.Info) string { return fmt.Sprintf(`"%d"`, info.Version) }
+func etag(info admin.Info) string { return fmt.Sprintf(`"%d"`, info.Version) }
 
 // conditions returns those in the headers If-Match and If-None-Match.
-func conditions(r *http.Request) (out []worker.Condition) {
+func conditions(r *http.Request) (out []admin.Condition) {
 	for name, want := range map[string]bool{"If-Match": true, "If-None-Match": false} {
 		if tags := r.Header.Values(name); len(tags) > 0 {
 			out = append(out, func(version int64, exists bool) bool { return hasTag(tags, version, exists) == want })
@@ -64,19 +64,19 @@ func conditions(r *http.Request) (out []worker.Condition) {
 
 func hasTag(tags []string, version int64, exists bool) bool {
 	for _, tag := range strings.Split(strings.Join(tags, ","), ",") {
-		if tag = strings.TrimSpace(tag); exists && (tag == "*" || tag == etag(worker.Info{Version: version})) {
+		if tag = strings.TrimSpace(tag); exists && (tag == "*" || tag == etag(admin.Info{Version: version})) {
 			return true
 		}
 	}
 	return false
 }
 
-func putConfig(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func putConfig(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	config, err := decodeConfig(r)
 	if err != nil {
 		return nil, err
 	}
-	info, created, err := h.Put(ctx, r.PathValue("name"), config, conditions(r)...)
+	info, created, err := h.Connectors.Put(ctx, r.PathValue("name"), config, conditions(r)...)
 	if err != nil {
 		return nil, err
 	}
@@ -86,19 +86,19 @@ func putConfig(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	return &reply{status: http.StatusOK, etag: etag(info), body: info}, nil
 }
 
-func patchConfig(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func patchConfig(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	patch, err := decodePatch(r)
 	if err != nil {
 		return nil, err
 	}
-	info, err := h.Patch(ctx, r.PathValue("name"), patch, conditions(r)...)
+	info, err := h.Connectors.Patch(ctx, r.PathValue("name"), patch, conditions(r)...)
 	return &reply{status: http.StatusOK, etag: etag(info), body: info}, err
 }
 
-func restartConnector(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func restartConnector(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	flag := func(name string) bool { return strings.EqualFold(r.URL.Query().Get(name), "true") }
 	req := topics.Restart{Connector: r.PathValue("name"), IncludeTasks: flag("includeTasks"), OnlyFailed: flag("onlyFailed")}
-	status, err := h.Restart(ctx, req)
+	status, err := h.Connectors.Restart(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -109,13 +109,13 @@ func restartConnector(ctx context.Context, h Herder, r *http.Request) (any, erro
 }
 
 func setTarget(target topics.Target, status int) handler {
-	return func(ctx context.Context, h Herder, r *http.Request) (any, error) {
-		return &reply{status: status}, h.SetTarget(ctx, r.PathValue("name"), target)
+	return func(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+		return &reply{status: status}, h.Connectors.SetTarget(ctx, r.PathValue("name"), target)
 	}
 }
 
-func getTasks(_ context.Context, h Herder, r *http.Request) (any, error) {
-	return h.TaskConfigs(r.PathValue("name"))
+func getTasks(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	return h.Connectors.TaskConfigs(r.PathValue("name"))
 }
 
 // taskNumber parses the task number in the path; an invalid one results in status 404.
@@ -127,28 +127,28 @@ func taskNumber(r *http.Request) (int, error) {
 	return n, nil
 }
 
-func restartTask(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func restartTask(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	n, err := taskNumber(r)
 	if err != nil {
 		return nil, err
 	}
-	return &reply{status: http.StatusNoContent}, h.RestartTask(ctx, r.PathValue("name"), n)
+	return &reply{status: http.StatusNoContent}, h.Worker.RestartTask(ctx, r.PathValue("name"), n)
 }
 
-func getTopics(_ context.Context, h Herder, r *http.Request) (any, error) {
-	list, err := h.Topics(r.PathValue("name"))
+func getTopics(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	list, err := h.Topics.ActiveTopics(r.PathValue("name"))
 	if err != nil {
 		return nil, err
 	}
 	return map[string]any{r.PathValue("name"): map[string]any{"topics": list}}, nil
 }
 
-func resetTopics(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	return &reply{status: http.StatusAccepted}, h.ResetTopics(ctx, r.PathValue("name"))
+func resetTopics(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	return &reply{status: http.StatusAccepted}, h.Topics.ResetTopics(ctx, r.PathValue("name"))
 }
 
-func getOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	ps, err := h.Positions(ctx, r.PathValue("name"))
+func getOffsets(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	ps, err := h.Offsets.Positions(ctx, r.PathValue("name"))
 	if err != nil {
 		return nil, err
 	}
@@ -165,21 +165,21 @@ func getOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
 
 func asJSON(v connect.Value) json.RawMessage { return connectjson.Append(nil, v) }
 
-func alterOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func alterOffsets(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	ps, err := decodePositions(r)
 	if err != nil {
 		return nil, err
 	}
-	message, err := h.AlterPositions(ctx, r.PathValue("name"), ps, r.URL.Query().Get("state"))
+	message, err := h.Offsets.AlterPositions(ctx, r.PathValue("name"), ps, r.URL.Query().Get("state"))
 	return map[string]string{"message": message}, err
 }
 
-func resetOffsets(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	message, err := h.ResetPositions(ctx, r.PathValue("name"))
+func resetOffsets(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	message, err := h.Offsets.ResetPositions(ctx, r.PathValue("name"))
 	return map[string]string{"message": message}, err
 }
 
-func validateConfig(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func validateConfig(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	members, err := decodeMembers(r)
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func validateConfig(ctx context.Context, h Herder, r *http.Request) (any, error)
 			return nil, err
 		}
 	}
-	infos, err := h.Validate(ctx, r.PathValue("plugin"), config)
+	infos, err := h.Connectors.Validate(ctx, r.PathValue("plugin"), config)
 	if err != nil {
 		return nil, err
 	}

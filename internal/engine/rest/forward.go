@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // handledBy says which worker of the group handles a request.
@@ -49,7 +49,7 @@ var forwardPause = backoff.Policy{Initial: 20 * time.Millisecond, Max: time.Seco
 
 // handle lets the right worker of the group handle a request. While there is none, or it has just stopped, it waits until
 // ctx is done.
-func (s *Server) handle(ctx context.Context, h Herder, r *http.Request, to action) (any, error) {
+func (s *Server) handle(ctx context.Context, h *Herder, r *http.Request, to action) (any, error) {
 	hop := takeHops(r.URL)
 	if to.by == anyWorker {
 		return to.do(ctx, h, r)
@@ -75,7 +75,7 @@ func (s *Server) handle(ctx context.Context, h Herder, r *http.Request, to actio
 		if target == "" {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			result, err = to.do(ctx, h, r)
-			again = errors.Is(err, worker.ErrNotLeader) // it has just been replaced, and has written nothing
+			again = errors.Is(err, catalog.ErrNotLeader) // it has just been replaced, and has written nothing
 		} else {
 			sending, cancel := whileTarget(ctx, h, r, to.by, target)
 			result, again, err = s.forward(sending, h, r, target, body, hop+1)
@@ -84,7 +84,7 @@ func (s *Server) handle(ctx context.Context, h Herder, r *http.Request, to actio
 		if !again {
 			return result, err
 		}
-		last = cmp.Or[error](err, worker.ErrNotLeader)
+		last = cmp.Or[error](err, catalog.ErrNotLeader)
 		if !backoff.Wait(waiting, retries.Next()) {
 			return nil, last
 		}
@@ -113,13 +113,13 @@ func takeHops(u *url.URL) hops {
 
 // locate returns the URL of the worker that handles a request; "" if it is this one. The status of the error is 409 if
 // there is none until ctx is done.
-func locate(ctx context.Context, h Herder, r *http.Request, by handledBy) (string, error) {
+func locate(ctx context.Context, h *Herder, r *http.Request, by handledBy) (string, error) {
 	var target string
 	var err error
 	if task, invalid := taskNumber(r); by == taskOwner && invalid == nil && hasTask(h, r.PathValue("name"), task) {
-		target, err = h.Owner(ctx, r.PathValue("name"), task)
+		target, err = h.Worker.Owner(ctx, r.PathValue("name"), task)
 	} else {
-		target, err = h.Leader(ctx) // has read the latest configurations, and answers requests for unknown tasks
+		target, err = h.Worker.Leader(ctx) // has read the latest configurations, and answers requests for unknown tasks
 	}
 	if err != nil && (ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
 		err = &problem.Error{Status: http.StatusConflict, Message: noTarget}
@@ -134,7 +134,7 @@ var errReplaced = errors.New("it has left the group before it answered")
 
 // whileTarget returns a context that also ends when another worker replaces the target of a request: the target may be
 // suspended, or its machine may be off, and then it never answers.
-func whileTarget(ctx context.Context, h Herder, r *http.Request, by handledBy, target string) (context.Context, context.CancelFunc) {
+func whileTarget(ctx context.Context, h *Herder, r *http.Request, by handledBy, target string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for backoff.Wait(ctx, targetCheck) {
@@ -146,8 +146,8 @@ func whileTarget(ctx context.Context, h Herder, r *http.Request, by handledBy, t
 	return ctx, func() { cancel(nil) }
 }
 
-func hasTask(h Herder, connector string, task int) bool {
-	info, err := h.Info(connector)
+func hasTask(h *Herder, connector string, task int) bool {
+	info, err := h.Connectors.Info(connector)
 	return err == nil && task >= 0 && task < len(info.Tasks)
 }
 
@@ -166,6 +166,6 @@ func (s *Server) untilClosed(ctx context.Context) (context.Context, context.Canc
 
 // unhandled is the response to a request that has been forwarded twice without reaching the right worker.
 func unhandled() *relayed {
-	text, _ := encode(errorBody{http.StatusConflict, worker.ErrNotLeader.Error()}) // strings cannot fail to become JSON
+	text, _ := encode(errorBody{http.StatusConflict, catalog.ErrNotLeader.Error()}) // strings cannot fail to become JSON
 	return &relayed{status: http.StatusConflict, body: text, header: http.Header{unhandledHeader: {"true"}, "Content-Type": {"application/json"}}}
 }

@@ -15,8 +15,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -97,8 +98,8 @@ func (m *member) other(url string, err error) (string, error) {
 	return url, err
 }
 
-func (m *member) Info(name string) (worker.Info, error) {
-	return worker.Info{Name: name, Tasks: []worker.TaskID{{Task: 0}, {Task: 1}, {Task: 2}}}, nil
+func (m *member) Info(name string) (admin.Info, error) {
+	return admin.Info{Name: name, Tasks: []admin.TaskID{{Task: 0}, {Task: 1}, {Task: 2}}}, nil
 }
 
 func (m *member) Sync(context.Context) error {
@@ -117,7 +118,7 @@ func startGroup(t *testing.T, n int) (*group, []*member) {
 		g.members = append(g.members, m)
 	}
 	for _, m := range g.members {
-		m.server.SetHerder(m)
+		m.server.SetHerder(partsOf(m))
 	}
 	return g, g.members
 }
@@ -232,7 +233,7 @@ func TestForwardingInCircles(t *testing.T) {
 	}
 	m[0].believes = m[1].url
 	resp, body := request(t, "POST", m[0].url+"/connectors?forward=false", `{"name":"a","config":{}}`)
-	if resp.StatusCode != 409 || resp.Header.Get(unhandledHeader) == "" || !strings.Contains(body, worker.ErrNotLeader.Error()) {
+	if resp.StatusCode != 409 || resp.Header.Get(unhandledHeader) == "" || !strings.Contains(body, catalog.ErrNotLeader.Error()) {
 		t.Errorf("after two hops, it returned %d %s", resp.StatusCode, body)
 	}
 }

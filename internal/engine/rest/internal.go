@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // internalPath is the prefix of requests that workers send in their own name, for what only the worker that runs a task
@@ -60,7 +60,7 @@ func (s *Server) internalRoutes() {
 
 // call sends a request of this worker to another one, and returns the body of a successful response. An error of the other
 // worker is a *problem.Error with its status and message. timeout limits the time until the response begins.
-func (s *Server) call(ctx context.Context, h Herder, peer, method, path string, body []byte, timeout time.Duration) (io.ReadCloser, error) {
+func (s *Server) call(ctx context.Context, h *Herder, peer, method, path string, body []byte, timeout time.Duration) (io.ReadCloser, error) {
 	if !s.peers.ready(peer) {
 		return nil, failure(peer, nil, errLate)
 	}
@@ -79,13 +79,13 @@ func (s *Server) call(ctx context.Context, h Herder, peer, method, path string, 
 	return &cancelling{resp.Body, cancel}, nil
 }
 
-func (s *Server) callWith(ctx context.Context, h Herder, peer, method, path string, body []byte) (*http.Response, error) {
+func (s *Server) callWith(ctx context.Context, h *Herder, peer, method, path string, body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(peer, "/")+internalPath+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("User-Agent", "connectd")
-	if err := s.signed.sign(h, req, peer, body); err != nil {
+	if err := s.signed.sign(h.Catalog, req, peer, body); err != nil {
 		return nil, err
 	}
 	if method == http.MethodGet {
@@ -126,7 +126,7 @@ func workerID(url string) string {
 }
 
 // gather gets the same path from several workers at once. It returns their decoded answers by worker id, and logs errors.
-func gather[T any](ctx context.Context, s *Server, h Herder, peers []string, path string) map[string]T {
+func gather[T any](ctx context.Context, s *Server, h *Herder, peers []string, path string) map[string]T {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	out := make(map[string]T, len(peers))
@@ -154,15 +154,15 @@ func gather[T any](ctx context.Context, s *Server, h Herder, peers []string, pat
 }
 
 // owners returns the other workers that run tasks of a connector, according to its status.
-func owners(h Herder, tasks []worker.TaskStatus) []string {
-	return slices.DeleteFunc(slices.Clone(h.Peers()), func(url string) bool {
-		return !slices.ContainsFunc(tasks, func(t worker.TaskStatus) bool { return t.WorkerID == workerID(url) })
+func owners(h *Herder, tasks []status.TaskStatus) []string {
+	return slices.DeleteFunc(slices.Clone(h.Worker.Peers()), func(url string) bool {
+		return !slices.ContainsFunc(tasks, func(t status.TaskStatus) bool { return t.WorkerID == workerID(url) })
 	})
 }
 
 // missing returns the workers that run some of the tasks but are not in others, which has the answers by worker id.
-func missing[T any](h Herder, tasks []worker.TaskStatus, others map[string]T) (ids []string) {
-	self := workerID(h.URL())
+func missing[T any](h *Herder, tasks []status.TaskStatus, others map[string]T) (ids []string) {
+	self := workerID(h.Worker.URL())
 	for _, t := range tasks {
 		if _, answered := others[t.WorkerID]; !answered && t.WorkerID != self && runs(t.State) && !slices.Contains(ids, t.WorkerID) {
 			ids = append(ids, t.WorkerID)

@@ -8,16 +8,17 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // listConnectors returns the names of all connectors, or their details if the expand parameter is set. Many clients poll
 // these. They share a response, since it takes about 0.1 ms per connector.
-func (s *Server) listConnectors(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) listConnectors(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	expand, asked := r.URL.Query()["expand"]
 	c := callerOf(ctx)
 	if !asked {
-		return append([]string{}, c.visible(h.Names())...), nil
+		return append([]string{}, c.visible(h.Catalog.Names())...), nil
 	}
 	key := listKey{status: slices.Contains(expand, "status"), info: slices.Contains(expand, "info")}
 	if !c.unlimited() {
@@ -25,7 +26,7 @@ func (s *Server) listConnectors(ctx context.Context, h Herder, r *http.Request) 
 	}
 	building := context.WithoutCancel(ctx) // other clients get the response as well
 	return s.shares.get(ctx, r, key, func() ([]byte, error) {
-		return s.expanded(building, h, c.visible(h.Names()), key.status, key.info)
+		return s.expanded(building, h, c.visible(h.Catalog.Names()), key.status, key.info)
 	})
 }
 
@@ -37,24 +38,24 @@ type listKey struct {
 
 // expandedConnector is an element of the response with the status, the info or both of connectors.
 type expandedConnector struct {
-	Info   *worker.Info   `json:"info,omitempty"`
-	Status *worker.Status `json:"status,omitempty"`
+	Info   *admin.Info    `json:"info,omitempty"`
+	Status *status.Status `json:"status,omitempty"`
 }
 
 // expanded returns the response with the status, the info or both of connectors, which are sorted.
-func (s *Server) expanded(ctx context.Context, h Herder, names []string, status, info bool) ([]byte, error) {
+func (s *Server) expanded(ctx context.Context, h *Herder, names []string, withStatus, info bool) ([]byte, error) {
 	var others map[string]reports
-	peers := h.Peers()
-	if status && len(peers) > 0 {
+	peers := h.Worker.Peers()
+	if withStatus && len(peers) > 0 {
 		others = gather[reports](ctx, s, h, peers, "reports")
 	}
 	out := bytes.NewBufferString("{")
 	for _, name := range names {
-		var st worker.Status
+		var st status.Status
 		var details []byte
 		var err error
-		if status {
-			st, err = h.Status(name)
+		if withStatus {
+			st, err = h.Statuses.Status(name)
 			addReports(h, name, st.Tasks, others)
 			addConnectorWarnings(&st, others)
 		}
@@ -75,10 +76,10 @@ func (s *Server) expanded(ctx context.Context, h Herder, names []string, status,
 			out.WriteString(`"info":`)
 			out.Write(details)
 		}
-		if info && status {
+		if info && withStatus {
 			out.WriteByte(',')
 		}
-		if status {
+		if withStatus {
 			out.WriteString(`"status":`)
 			if err := appendTo(out, callerOf(ctx).status(st)); err != nil {
 				return nil, err

@@ -41,7 +41,7 @@ func (idleSource) Tasks(context.Context, int) ([]map[string]string, error) {
 func (idleSource) Stop(context.Context) error { return nil }
 
 // startIdle starts a worker with many connectors of ten tasks each.
-func startIdle(b *testing.B, connectors int) *worker.Worker {
+func startIdle(b *testing.B, connectors int) *worker.Herder {
 	b.Helper()
 	settings, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": brokertest.Start(b)})
 	testkit.Must(b, errs.OrNil())
@@ -66,8 +66,8 @@ func startIdle(b *testing.B, connectors int) *worker.Worker {
 	})
 	testkit.Must(b, err)
 	b.Cleanup(func() { testkit.Must(b, w.Stop(ctx)) })
-	if st, err := w.Status("connector-0007"); err != nil || len(w.Names()) != connectors || len(st.Tasks) != 10 || len(st.Tasks[9].Metrics) != 12 {
-		b.Fatalf("there are %d connectors; the status is %+v, %v", len(w.Names()), st, err)
+	if st, err := w.Statuses.Status("connector-0007"); err != nil || len(w.Catalog.Names()) != connectors || len(st.Tasks) != 10 || len(st.Tasks[9].Metrics) != 12 {
+		b.Fatalf("there are %d connectors; the status is %+v, %v", len(w.Catalog.Names()), st, err)
 	}
 	return w
 }
@@ -120,8 +120,16 @@ var idleMetrics = func() (out []connect.Metric) {
 // elsewhere is a worker of a group in which another one runs all tasks.
 type elsewhere struct {
 	*worker.Worker
+	Catalog
 	url  string
 	peer []string
+}
+
+// of returns the parts of a worker, with e as its member of the group.
+func (e *elsewhere) of(w *worker.Herder) *Herder {
+	h := HerderOf(w)
+	e.Worker, e.Catalog, h.Worker, h.Catalog = w.Worker, w.Catalog, e, e
+	return h
 }
 
 func (e *elsewhere) URL() string { return e.url }
@@ -135,11 +143,12 @@ func (e *elsewhere) VerificationKeys() [][]byte { return [][]byte{e.SigningKey()
 // BenchmarkMergedList measures the list at a worker that runs no task, and has to ask another one for all reports.
 func BenchmarkMergedList(b *testing.B) {
 	w := startIdle(b, 1000)
-	owner := &elsewhere{Worker: w}
+	owner := &elsewhere{}
 	first := server(nil)
 	owner.url = serve(b, first)
-	first.SetHerder(owner)
-	s := server(&elsewhere{Worker: w, url: "http://127.0.0.1:1", peer: []string{owner.url}})
+	first.SetHerder(owner.of(w))
+	s := server(nil)
+	s.SetHerder((&elsewhere{url: "http://127.0.0.1:1", peer: []string{owner.url}}).of(w))
 	cpu := cpuTime(b)
 	for b.Loop() {
 		if r := ask(s, "GET", "/connectors?expand=status&expand=info", "", "Accept-Encoding", "gzip"); r.Code != 200 {
@@ -159,7 +168,8 @@ func cpuTime(b *testing.B) time.Duration {
 // BenchmarkList measures the lists that tools poll, with 1,000 connectors and 10,000 tasks: alone, and for 200 clients at
 // once.
 func BenchmarkList(b *testing.B) {
-	s := server(startIdle(b, 1000))
+	s := server(nil)
+	s.SetHerder(HerderOf(startIdle(b, 1000)))
 	l := "http://" + strings.TrimPrefix(serve(b, s), "http://")
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 200, DisableCompression: true}} // the client's part is not measured
 	defer client.CloseIdleConnections()

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -28,11 +28,11 @@ func (c *crowd) Names() (names []string) {
 	return names
 }
 
-func (c *crowd) Revision(string) worker.Revision { return worker.Revision{Config: c.revision} }
+func (c *crowd) Revision(string) admin.Revision { return admin.Revision{Config: c.revision} }
 
-func (c *crowd) Info(name string) (worker.Info, error) {
+func (c *crowd) Info(name string) (admin.Info, error) {
 	c.asked = append(c.asked, name)
-	return worker.Info{Name: name, Config: map[string]string{"revision": fmt.Sprint(c.revision)}}, nil
+	return admin.Info{Name: name, Config: map[string]string{"revision": fmt.Sprint(c.revision)}}, nil
 }
 
 // TestLongLists checks that long lists are compressed for clients that accept it, and that infos are built only after a

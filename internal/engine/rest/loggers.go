@@ -16,15 +16,15 @@ import (
 )
 
 // loggers returns the names of all loggers.
-func (s *Server) loggers(h Herder) []string {
+func (s *Server) loggers(h *Herder) []string {
 	if h == nil {
 		return s.o.Levels.names(nil)
 	}
-	return s.o.Levels.names(h.Names())
+	return s.o.Levels.names(h.Catalog.Names())
 }
 
 // listLevels returns all loggers with their levels.
-func (s *Server) listLevels(_ context.Context, h Herder, _ *http.Request) (any, error) {
+func (s *Server) listLevels(_ context.Context, h *Herder, _ *http.Request) (any, error) {
 	out := map[string]levelBody{}
 	for _, name := range s.loggers(h) {
 		out[name] = s.o.Levels.body(name)
@@ -32,7 +32,7 @@ func (s *Server) listLevels(_ context.Context, h Herder, _ *http.Request) (any, 
 	return out, nil
 }
 
-func (s *Server) getLevel(_ context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getLevel(_ context.Context, h *Herder, r *http.Request) (any, error) {
 	name := r.PathValue("logger")
 	if slices.Contains(s.loggers(h), name) {
 		return s.o.Levels.body(name), nil
@@ -44,7 +44,7 @@ func (s *Server) getLevel(_ context.Context, h Herder, r *http.Request) (any, er
 }
 
 // setLevel returns the loggers that it has changed; none for an unknown logger.
-func (s *Server) setLevel(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) setLevel(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	text, err := readBody(r)
 	if err != nil {
 		return nil, err
@@ -77,12 +77,12 @@ func (s *Server) setLevel(ctx context.Context, h Herder, r *http.Request) (any, 
 
 // setLevelElsewhere changes a level on the other workers of the group. Kafka Connect writes it to the config topic instead;
 // there as well, workers that start later do not have it.
-func (s *Server) setLevelElsewhere(ctx context.Context, h Herder, logger string, body []byte) error {
+func (s *Server) setLevelElsewhere(ctx context.Context, h *Herder, logger string, body []byte) error {
 	if h == nil {
 		return nil // the worker has not joined the group yet
 	}
 	var failed []error
-	for _, peer := range h.Peers() {
+	for _, peer := range h.Worker.Peers() {
 		answer, err := s.call(ctx, h, peer, http.MethodPost, "loggers/"+url.PathEscape(logger), body, peerTimeout)
 		if err == nil {
 			err = answer.Close()
@@ -128,14 +128,14 @@ func componentsOf(name string) []string {
 // equivalents returns the loggers that a package or class of Java stands for, so that scripts for Kafka Connect keep
 // their effect: the components of that package, and the connectors with a class in that package or below, or in the
 // same package as that class.
-func (s *Server) equivalents(h Herder, name string) []string {
+func (s *Server) equivalents(h *Herder, name string) []string {
 	known := s.loggers(h)
 	out := slices.DeleteFunc(componentsOf(name), func(c string) bool { return !slices.Contains(known, c) })
 	if h == nil {
 		return out
 	}
-	for _, connector := range h.Names() {
-		info, err := h.Info(connector)
+	for _, connector := range h.Catalog.Names() {
+		info, err := h.Connectors.Info(connector)
 		if err != nil {
 			continue // deleted meanwhile
 		}

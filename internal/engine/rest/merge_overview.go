@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // overviewKey identifies an overview: its first sample, and for which user, unless that user can see everything.
@@ -18,7 +18,7 @@ type overviewKey struct {
 }
 
 // getOverview returns all connectors with their recent activity. Pages that poll at the same time share it.
-func (s *Server) getOverview(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getOverview(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	since, err := number(r, "since", 0)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (s *Server) getOverview(ctx context.Context, h Herder, r *http.Request) (an
 	return s.shares.get(ctx, r, key, func() ([]byte, error) {
 		out := s.overview(building, h, since)
 		if !c.unlimited() {
-			out.Connectors = slices.DeleteFunc(out.Connectors, func(s worker.Summary) bool { return !c.roles.allow(c.user, read, s.Name) })
+			out.Connectors = slices.DeleteFunc(out.Connectors, func(s status.Summary) bool { return !c.roles.allow(c.user, read, s.Name) })
 			for i := range out.Connectors {
 				out.Connectors[i] = c.summary(h, out.Connectors[i])
 			}
@@ -41,19 +41,19 @@ func (s *Server) getOverview(ctx context.Context, h Herder, r *http.Request) (an
 }
 
 // overview adds what other workers know to the overview of this one.
-func (s *Server) overview(ctx context.Context, h Herder, since int64) worker.Overview {
-	out := h.Overview(since)
-	if peers := h.Peers(); len(peers) > 0 {
-		mergeOverviews(h, &out, gather[worker.Overview](ctx, s, h, peers, fmt.Sprint("overview?since=", since)), peers)
+func (s *Server) overview(ctx context.Context, h *Herder, since int64) status.Overview {
+	out := h.Statuses.Overview(since)
+	if peers := h.Worker.Peers(); len(peers) > 0 {
+		mergeOverviews(h, &out, gather[status.Overview](ctx, s, h, peers, fmt.Sprint("overview?since=", since)), peers)
 	}
 	return out
 }
 
 // getOwnOverview returns the connectors that have been active on this worker.
-func getOwnOverview(_ context.Context, h Herder, r *http.Request) (any, error) {
+func getOwnOverview(_ context.Context, h *Herder, r *http.Request) (any, error) {
 	since, err := number(r, "since", 0)
-	out := h.Overview(since)
-	out.Connectors = slices.DeleteFunc(out.Connectors, func(s worker.Summary) bool {
+	out := h.Statuses.Overview(since)
+	out.Connectors = slices.DeleteFunc(out.Connectors, func(s status.Summary) bool {
 		return s.Read+s.Written+s.Failed+s.ErrorTime == 0 && len(s.Samples)+len(s.Warnings) == 0 && s.Lag == nil && s.LagBytes == nil
 	})
 	return out, err
@@ -64,14 +64,14 @@ const clockTolerance = 3
 
 // mergeOverviews adds up what the workers know about each connector. Samples have the same numbers on all of them. Those
 // that a worker has not taken yet are left for the next request.
-func mergeOverviews(h Herder, out *worker.Overview, others map[string]worker.Overview, peers []string) {
+func mergeOverviews(h *Herder, out *status.Overview, others map[string]status.Overview, peers []string) {
 	own := out.Next
 	for _, o := range others {
 		if own-o.Next <= clockTolerance {
 			out.Next = min(out.Next, o.Next)
 		}
 	}
-	index := make(map[string]*worker.Summary, len(out.Connectors))
+	index := make(map[string]*status.Summary, len(out.Connectors))
 	for i := range out.Connectors {
 		c := &out.Connectors[i]
 		c.Samples = c.Samples[:max(0, len(c.Samples)-int(own-out.Next))]
@@ -95,7 +95,7 @@ func mergeOverviews(h Herder, out *worker.Overview, others map[string]worker.Ove
 	}
 }
 
-func addSummary(to, s *worker.Summary) {
+func addSummary(to, s *status.Summary) {
 	to.Read, to.Written, to.Failed = to.Read+s.Read, to.Written+s.Written, to.Failed+s.Failed
 	to.Memory, to.CPU = to.Memory+s.Memory, to.CPU+s.CPU
 	to.Lag, to.LagBytes = largest(to.Lag, s.Lag), largest(to.LagBytes, s.LagBytes)
@@ -125,8 +125,8 @@ func largest(a, b *int64) *int64 {
 }
 
 // warnUnreachable adds a warning for each worker that runs tasks of a connector but has not answered.
-func warnUnreachable(h Herder, c *worker.Summary, others map[string]worker.Overview) {
-	st, err := h.Status(c.Name)
+func warnUnreachable(h *Herder, c *status.Summary, others map[string]status.Overview) {
+	st, err := h.Statuses.Status(c.Name)
 	if err != nil {
 		return // deleted meanwhile
 	}

@@ -16,8 +16,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // stateEntry is a line of the response of another worker: an entry, or an error after the last one.
@@ -31,18 +31,18 @@ type stateEntry struct {
 	Message   string          `json:"message,omitempty"`
 }
 
-func getStateHere(_ context.Context, h Herder, r *http.Request) (any, error) {
-	return h.StateHere(r.PathValue("name"))
+func getStateHere(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	return h.Tasks.StateHere(r.PathValue("name"))
 }
 
-func readStateHere(_ context.Context, h Herder, r *http.Request) (any, error) {
+func readStateHere(_ context.Context, h *Herder, r *http.Request) (any, error) {
 	q, err := parseStateQuery(r)
 	if err != nil {
 		return nil, err
 	}
 	n := 0
 	return &stream{func(out *lineWriter) error {
-		return h.ReadStateHere(r.Context(), q.name, q.StateQuery, func(e worker.StateEntry) bool {
+		return h.Tasks.ReadStateHere(r.Context(), q.name, q.StateQuery, func(e live.StateEntry) bool {
 			text, err := json.Marshal(stateEntry{Task: e.Task, Partition: e.Cursor.Partition, Position: e.Cursor.Position, Only: e.Only, Entry: e.JSON})
 			n++
 			return err == nil && out.write(text) && n != q.limit
@@ -50,44 +50,44 @@ func readStateHere(_ context.Context, h Herder, r *http.Request) (any, error) {
 	}}, nil
 }
 
-func (s *Server) getStateStores(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getStateStores(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	name := r.PathValue("name")
-	if len(h.Peers()) == 0 {
-		stores, err := h.StateStores(name)
+	if len(h.Worker.Peers()) == 0 {
+		stores, err := h.Tasks.StateStores(name)
 		return map[string]any{"stores": stores}, err
 	}
 	all, err := s.stateOfAll(ctx, h, name)
 	if err != nil {
 		return nil, err
 	}
-	var stores []worker.StateStore
+	var stores []live.StateStore
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		for _, store := range all[id].Stores {
-			i := slices.IndexFunc(stores, func(s worker.StateStore) bool { return s.Step == store.Step })
+			i := slices.IndexFunc(stores, func(s live.StateStore) bool { return s.Step == store.Step })
 			if i < 0 {
 				stores = append(stores, store)
 				continue
 			}
 			stores[i].Partitions = append(stores[i].Partitions, store.Partitions...)
-			slices.SortFunc(stores[i].Partitions, func(a, b worker.PartitionState) int { return cmp.Compare(a.Partition, b.Partition) })
+			slices.SortFunc(stores[i].Partitions, func(a, b live.PartitionState) int { return cmp.Compare(a.Partition, b.Partition) })
 		}
 	}
-	return map[string]any{"stores": append([]worker.StateStore{}, stores...)}, nil
+	return map[string]any{"stores": append([]live.StateStore{}, stores...)}, nil
 }
 
 // stateOfAll returns the state of a connector on all workers, by worker id. The status of the error is 409 if the state of
 // a task is missing.
-func (s *Server) stateOfAll(ctx context.Context, h Herder, name string) (map[string]worker.StateHere, error) {
-	info, err := h.Info(name)
+func (s *Server) stateOfAll(ctx context.Context, h *Herder, name string) (map[string]live.StateHere, error) {
+	info, err := h.Connectors.Info(name)
 	if err != nil {
 		return nil, err
 	}
-	here, err := h.StateHere(name)
+	here, err := h.Tasks.StateHere(name)
 	if err != nil {
 		return nil, err
 	}
-	all := gather[worker.StateHere](ctx, s, h, h.Peers(), "connectors/"+url.PathEscape(name)+"/state")
-	all[workerID(h.URL())] = here
+	all := gather[live.StateHere](ctx, s, h, h.Worker.Peers(), "connectors/"+url.PathEscape(name)+"/state")
+	all[workerID(h.Worker.URL())] = here
 	open := map[int]bool{}
 	for _, answer := range all {
 		for _, task := range answer.Tasks {
@@ -95,17 +95,17 @@ func (s *Server) stateOfAll(ctx context.Context, h Herder, name string) (map[str
 		}
 	}
 	if len(open) == 0 || len(open) < len(info.Tasks) {
-		return nil, worker.StateClosed(name)
+		return nil, live.StateClosed(name)
 	}
 	return all, nil
 }
 
 // readState is Herder.ReadState for a connector whose tasks run on several workers. The entries are in the order of the
 // partitions.
-func (s *Server) readState(ctx context.Context, h Herder, q *stateQuery, most int, fn func(worker.StateEntry) bool) error {
+func (s *Server) readState(ctx context.Context, h *Herder, q *stateQuery, most int, fn func(live.StateEntry) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	st, err := h.Status(q.name)
+	st, err := h.Statuses.Status(q.name)
 	if err != nil {
 		return err
 	}
@@ -115,9 +115,9 @@ func (s *Server) readState(ctx context.Context, h Herder, q *stateQuery, most in
 		if err != nil {
 			return err
 		}
-		peers = slices.DeleteFunc(slices.Clone(h.Peers()), func(url string) bool { return len(all[workerID(url)].Tasks) == 0 })
+		peers = slices.DeleteFunc(slices.Clone(h.Worker.Peers()), func(url string) bool { return len(all[workerID(url)].Tasks) == 0 })
 	}
-	sources := []iter.Seq2[worker.StateEntry, error]{entriesHere(ctx, h, q)}
+	sources := []iter.Seq2[live.StateEntry, error]{entriesHere(ctx, h, q)}
 	for _, peer := range peers {
 		sources = append(sources, s.entriesAt(ctx, h, peer, q, most))
 	}
@@ -132,7 +132,7 @@ func (s *Server) readState(ctx context.Context, h Herder, q *stateQuery, most in
 
 // readKey calls fn with the entries of a key. Only one of the sources has any, so errors of others do not matter. Without
 // entries, check returns an error if some may be missing.
-func readKey(sources []iter.Seq2[worker.StateEntry, error], fn func(worker.StateEntry) bool, check func() error) error {
+func readKey(sources []iter.Seq2[live.StateEntry, error], fn func(live.StateEntry) bool, check func() error) error {
 	var failed error
 	for _, entries := range sources {
 		found := false
@@ -158,21 +158,21 @@ func readKey(sources []iter.Seq2[worker.StateEntry, error], fn func(worker.State
 	return check()
 }
 
-func entriesHere(ctx context.Context, h Herder, q *stateQuery) iter.Seq2[worker.StateEntry, error] {
-	return func(yield func(worker.StateEntry, error) bool) {
+func entriesHere(ctx context.Context, h *Herder, q *stateQuery) iter.Seq2[live.StateEntry, error] {
+	return func(yield func(live.StateEntry, error) bool) {
 		more := true
-		err := h.ReadStateHere(ctx, q.name, q.StateQuery, func(e worker.StateEntry) bool {
+		err := h.Tasks.ReadStateHere(ctx, q.name, q.StateQuery, func(e live.StateEntry) bool {
 			more = yield(e, nil)
 			return more
 		})
 		if err != nil && more {
-			yield(worker.StateEntry{}, err)
+			yield(live.StateEntry{}, err)
 		}
 	}
 }
 
 // entriesAt reads entries from another worker, at most as many as are needed.
-func (s *Server) entriesAt(ctx context.Context, h Herder, peer string, q *stateQuery, most int) iter.Seq2[worker.StateEntry, error] {
+func (s *Server) entriesAt(ctx context.Context, h *Herder, peer string, q *stateQuery, most int) iter.Seq2[live.StateEntry, error] {
 	params := url.Values{}
 	if most > 0 {
 		params.Set("limit", strconv.Itoa(most))
@@ -189,10 +189,10 @@ func (s *Server) entriesAt(ctx context.Context, h Herder, peer string, q *stateQ
 		}
 	}
 	path := "connectors/" + url.PathEscape(q.name) + "/state/" + url.PathEscape(q.Step) + "?" + params.Encode()
-	return func(yield func(worker.StateEntry, error) bool) {
+	return func(yield func(live.StateEntry, error) bool) {
 		body, err := s.call(ctx, h, peer, http.MethodGet, path, nil, peerTimeout)
 		if err != nil {
-			yield(worker.StateEntry{}, err)
+			yield(live.StateEntry{}, err)
 			return
 		}
 		defer body.Close()
@@ -203,13 +203,13 @@ func (s *Server) entriesAt(ctx context.Context, h Herder, peer string, q *stateQ
 			case errors.Is(err, io.EOF):
 				return
 			case err != nil:
-				yield(worker.StateEntry{}, fmt.Errorf("worker %s has stopped to answer: %w", workerID(peer), err))
+				yield(live.StateEntry{}, fmt.Errorf("worker %s has stopped to answer: %w", workerID(peer), err))
 				return
 			case e.Code != 0:
-				yield(worker.StateEntry{}, &problem.Error{Status: e.Code, Message: e.Message})
+				yield(live.StateEntry{}, &problem.Error{Status: e.Code, Message: e.Message})
 				return
 			}
-			if !yield(worker.StateEntry{Task: e.Task, Cursor: worker.StateCursor{Partition: e.Partition, Position: e.Position}, Only: e.Only, JSON: e.Entry}, nil) {
+			if !yield(live.StateEntry{Task: e.Task, Cursor: live.StateCursor{Partition: e.Partition, Position: e.Position}, Only: e.Only, JSON: e.Entry}, nil) {
 				return
 			}
 		}
@@ -218,10 +218,10 @@ func (s *Server) entriesAt(ctx context.Context, h Herder, peer string, q *stateQ
 
 // mergeEntries calls fn with the entries of all sources in the order of the partitions, until fn returns false. Each source
 // is in this order, and no partition is in two of them.
-func mergeEntries(sources []iter.Seq2[worker.StateEntry, error], fn func(worker.StateEntry) bool) error {
+func mergeEntries(sources []iter.Seq2[live.StateEntry, error], fn func(live.StateEntry) bool) error {
 	type source struct {
-		next func() (worker.StateEntry, error, bool)
-		head worker.StateEntry
+		next func() (live.StateEntry, error, bool)
+		head live.StateEntry
 	}
 	var open []*source
 	advance := func(s *source) (more bool, err error) {

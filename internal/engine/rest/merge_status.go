@@ -11,23 +11,23 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // reports are the reports of tasks, by connector and task.
-type reports map[string]map[int]worker.TaskReport
+type reports map[string]map[int]status.TaskReport
 
-func getReports(_ context.Context, h Herder, r *http.Request) (any, error) {
-	return h.Reports(r.URL.Query().Get("connector")), nil
+func getReports(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	return h.Statuses.Reports(r.URL.Query().Get("connector")), nil
 }
 
-func (s *Server) getStatus(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	st, err := h.Status(r.PathValue("name"))
+func (s *Server) getStatus(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	st, err := h.Statuses.Status(r.PathValue("name"))
 	if err != nil {
 		return nil, err
 	}
-	if len(h.Peers()) > 0 {
+	if len(h.Worker.Peers()) > 0 {
 		all := gather[reports](ctx, s, h, involved(h, st), "reports?connector="+url.QueryEscape(st.Name))
 		addReports(h, st.Name, st.Tasks, all)
 		addConnectorWarnings(&st, all)
@@ -36,33 +36,33 @@ func (s *Server) getStatus(ctx context.Context, h Herder, r *http.Request) (any,
 }
 
 // involved returns the other workers that have the instance, tasks or standby copies of a connector.
-func involved(h Herder, st worker.Status) []string {
+func involved(h *Herder, st status.Status) []string {
 	withTasks := owners(h, st.Tasks)
-	return slices.DeleteFunc(slices.Clone(h.Peers()), func(url string) bool {
+	return slices.DeleteFunc(slices.Clone(h.Worker.Peers()), func(url string) bool {
 		id := workerID(url)
 		return id != st.Connector.WorkerID && !slices.Contains(st.Standby, id) && !slices.Contains(withTasks, url)
 	})
 }
 
 // addConnectorWarnings adds the warnings that other workers have about the connector itself.
-func addConnectorWarnings(st *worker.Status, all map[string]reports) {
+func addConnectorWarnings(st *status.Status, all map[string]reports) {
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		st.Connector.Warnings = append(st.Connector.Warnings, all[id][st.Name][worker.OfConnector].Warnings...)
+		st.Connector.Warnings = append(st.Connector.Warnings, all[id][st.Name][status.OfConnector].Warnings...)
 	}
 }
 
-func (s *Server) getTaskStatus(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getTaskStatus(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	n, err := taskNumber(r)
 	if err != nil {
 		return nil, err
 	}
 	name := r.PathValue("name")
-	st, err := h.TaskStatus(name, n)
+	st, err := h.Statuses.TaskStatus(name, n)
 	if err != nil {
 		return nil, err
 	}
-	one := []worker.TaskStatus{st}
-	if peers := owners(h, one); len(h.Peers()) > 0 {
+	one := []status.TaskStatus{st}
+	if peers := owners(h, one); len(h.Worker.Peers()) > 0 {
 		addReports(h, name, one, gather[reports](ctx, s, h, peers, "reports?connector="+url.QueryEscape(name)))
 	}
 	return callerOf(ctx).taskStatus(name, one[0]), nil
@@ -70,11 +70,11 @@ func (s *Server) getTaskStatus(ctx context.Context, h Herder, r *http.Request) (
 
 // addReports completes the status of tasks with the reports of other workers. A task whose worker has not answered has a
 // warning instead.
-func addReports(h Herder, connector string, tasks []worker.TaskStatus, all map[string]reports) {
-	if len(h.Peers()) == 0 {
+func addReports(h *Herder, connector string, tasks []status.TaskStatus, all map[string]reports) {
+	if len(h.Worker.Peers()) == 0 {
 		return
 	}
-	self := workerID(h.URL())
+	self := workerID(h.Worker.URL())
 	for i := range tasks {
 		t := &tasks[i]
 		if t.WorkerID == self {

@@ -22,13 +22,13 @@ import (
 
 // tapAll shows the tasks of a connector on all workers. It also taps workers that run none of them, since tasks may move
 // there.
-func (s *Server) tapAll(h Herder, r *http.Request) (any, error) {
+func (s *Server) tapAll(h *Herder, r *http.Request) (any, error) {
 	q, err := parseTap(r)
 	if err != nil {
 		return nil, err
 	}
 	name := r.PathValue("name")
-	st, _ := h.Status(name) // h.Tap returns an error for an unknown connector
+	st, _ := h.Statuses.Status(name) // h.Tap returns an error for an unknown connector
 	running := owners(h, st.Tasks)
 	used := map[string]bool{}
 	for _, task := range st.Tasks {
@@ -45,7 +45,7 @@ func (s *Server) tapAll(h Herder, r *http.Request) (any, error) {
 		defer others.Wait()
 		defer cancel()
 		var failed error
-		err := h.Tap(ctx, name, q, func() {
+		err := h.Tasks.Tap(ctx, name, q, func() {
 			failed = s.tapOthers(ctx, h, path, running, lines, &others)
 			if failed != nil {
 				cancel()
@@ -68,13 +68,13 @@ func (s *Server) tapAll(h Herder, r *http.Request) (any, error) {
 
 // tapOthers starts to copy the lines of all other workers. It returns an error if one of those that run tasks does not
 // answer.
-func (s *Server) tapOthers(ctx context.Context, h Herder, path string, running []string, lines *tapLines, others *sync.WaitGroup) error {
+func (s *Server) tapOthers(ctx context.Context, h *Herder, path string, running []string, lines *tapLines, others *sync.WaitGroup) error {
 	type opened struct {
 		peer string
 		body io.ReadCloser
 		err  error
 	}
-	peers := h.Peers()
+	peers := h.Worker.Peers()
 	answers := make(chan opened, len(peers))
 	for _, peer := range peers {
 		go func() {

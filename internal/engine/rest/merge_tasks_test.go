@@ -11,27 +11,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // index is the number of the member, and of the task that it runs.
 func (m *member) index() int { return slices.Index(m.members, m) }
 
-func (m *member) Activity(string) worker.StageActivity {
-	return worker.StageActivity{Puts: 1, Transforms: map[string]worker.TransformActivity{"t": {Records: int64(m.index())}}}
+func (m *member) Activity(string) status.StageActivity {
+	return status.StageActivity{Puts: 1, Transforms: map[string]status.TransformActivity{"t": {Records: int64(m.index())}}}
 }
 
-func (m *member) Pipeline(name string) (worker.Pipeline, error) {
-	return worker.Pipeline{From: name, Activity: m.Activity(name)}, m.err
+func (m *member) Pipeline(name string) (status.Pipeline, error) {
+	return status.Pipeline{From: name, Activity: m.Activity(name)}, m.err
 }
 
 func TestActivityOfAllWorkers(t *testing.T) {
 	g, m := startGroup(t, 3)
 	g.stopped = stoppedWorker
-	a := get[worker.Pipeline](t, m[1].url+"/connectd/v1/connectors/a/pipeline").Activity
+	a := get[status.Pipeline](t, m[1].url+"/connectd/v1/connectors/a/pipeline").Activity
 	if got := fmt.Sprint(a.Puts, a.Transforms["t"].Records, a.Missing); got != "3 3 [127.0.0.1:1]" {
 		t.Errorf("the activity is %s", got)
 	}
@@ -71,7 +72,7 @@ func TestSignalsToOtherWorkers(t *testing.T) {
 }
 
 // Tap returns two traces of the task on this member, and waits until the tap ends.
-func (m *member) Tap(ctx context.Context, _ string, q worker.TapQuery, opened func(), fn func(trace.Trace) bool) error {
+func (m *member) Tap(ctx context.Context, _ string, q live.TapQuery, opened func(), fn func(trace.Trace) bool) error {
 	if m.err != nil {
 		return m.err
 	}
@@ -104,17 +105,17 @@ func TestTapOfAllWorkers(t *testing.T) {
 }
 
 // StateHere has the partitions i and i+3 of member i, unless it has an error.
-func (m *member) StateHere(string) (worker.StateHere, error) {
+func (m *member) StateHere(string) (live.StateHere, error) {
 	if m.err != nil {
-		return worker.StateHere{}, nil
+		return live.StateHere{}, nil
 	}
 	i := m.index()
-	parts := []worker.PartitionState{{Partition: int32(i), Task: i}, {Partition: int32(i + 3), Task: i}}
-	return worker.StateHere{Tasks: []int{i}, Stores: []worker.StateStore{{Step: "sum", Partitions: parts}}}, nil
+	parts := []live.PartitionState{{Partition: int32(i), Task: i}, {Partition: int32(i + 3), Task: i}}
+	return live.StateHere{Tasks: []int{i}, Stores: []live.StateStore{{Step: "sum", Partitions: parts}}}, nil
 }
 
 // ReadStateHere returns three entries in each partition. A key is in the partition of its number only.
-func (m *member) ReadStateHere(_ context.Context, _ string, q worker.StateQuery, fn func(worker.StateEntry) bool) error {
+func (m *member) ReadStateHere(_ context.Context, _ string, q live.StateQuery, fn func(live.StateEntry) bool) error {
 	if q.Step == "broken" && m.index() == 1 {
 		return &problem.Error{Status: 500, Message: "the disk is broken"}
 	}
@@ -123,7 +124,7 @@ func (m *member) ReadStateHere(_ context.Context, _ string, q worker.StateQuery,
 			if q.After != nil && (p < q.After.Partition || p == q.After.Partition && i <= q.After.Position[0]) || q.Key != nil && *q.Key != fmt.Sprint(p) {
 				continue
 			}
-			if !fn(worker.StateEntry{Cursor: worker.StateCursor{Partition: p, Position: []byte{i}}, Only: q.Key != nil, JSON: fmt.Appendf(nil, "[%d,%d]", p, i)}) || q.Key != nil {
+			if !fn(live.StateEntry{Cursor: live.StateCursor{Partition: p, Position: []byte{i}}, Only: q.Key != nil, JSON: fmt.Appendf(nil, "[%d,%d]", p, i)}) || q.Key != nil {
 				return nil
 			}
 		}
@@ -199,7 +200,7 @@ func TestUnreachableWorkerIsNotAskedAgain(t *testing.T) {
 	defer l.Close()
 	g.stopped = "http://" + l.Addr().String()
 	for i := range 3 {
-		st := get[worker.Status](t, m[0].url+"/connectors/a/status")
+		st := get[status.Status](t, m[0].url+"/connectors/a/status")
 		if w := st.Tasks[1].Warnings; len(w) != 1 || w[0].Kind != "worker_unreachable" {
 			t.Errorf("response %d has the warnings %+v", i, w)
 		}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -23,11 +23,11 @@ func (m *member) Peers() []string {
 const stoppedWorker = "http://127.0.0.1:1/"
 
 // Status has a task on each member.
-func (m *member) Status(name string) (worker.Status, error) {
-	st := worker.Status{Name: name}
-	st.Connector.Warnings = m.Reports(name)[name][worker.OfConnector].Warnings
+func (m *member) Status(name string) (status.Status, error) {
+	st := status.Status{Name: name}
+	st.Connector.Warnings = m.Reports(name)[name][status.OfConnector].Warnings
 	for i, url := range m.urls() {
-		st.Tasks = append(st.Tasks, worker.TaskStatus{ID: i, InstanceStatus: worker.InstanceStatus{State: "RUNNING", WorkerID: workerID(url)}})
+		st.Tasks = append(st.Tasks, status.TaskStatus{ID: i, InstanceStatus: status.InstanceStatus{State: "RUNNING", WorkerID: workerID(url)}})
 		if url == m.url {
 			st.Tasks[i].TaskReport = m.Reports(name)[name][i]
 		}
@@ -48,19 +48,19 @@ func (g *group) urls() (urls []string) {
 	return urls
 }
 
-func (m *member) TaskStatus(name string, task int) (worker.TaskStatus, error) {
+func (m *member) TaskStatus(name string, task int) (status.TaskStatus, error) {
 	st, err := m.Status(name)
 	return st.Tasks[task], err
 }
 
 // Reports has the metric n of the task on this member, for two connectors.
-func (m *member) Reports(name string) map[string]map[int]worker.TaskReport {
-	out := map[string]map[int]worker.TaskReport{}
+func (m *member) Reports(name string) map[string]map[int]status.TaskReport {
+	out := map[string]map[int]status.TaskReport{}
 	for k, c := range m.Names() {
 		for i, other := range m.members {
 			if other == m && (name == "" || name == c) {
-				out[c] = map[int]worker.TaskReport{i: {Metrics: map[string]float64{"n": float64(i + 10*k)}, Warnings: []connect.Warning{{Kind: "k"}}}}
-				out[c][worker.OfConnector] = worker.TaskReport{Warnings: []connect.Warning{{Kind: "own"}}}
+				out[c] = map[int]status.TaskReport{i: {Metrics: map[string]float64{"n": float64(i + 10*k)}, Warnings: []connect.Warning{{Kind: "k"}}}}
+				out[c][status.OfConnector] = status.TaskReport{Warnings: []connect.Warning{{Kind: "own"}}}
 			}
 		}
 	}
@@ -83,17 +83,17 @@ func get[T any](t *testing.T, url string) (out T) {
 func TestStatusOfTasksElsewhere(t *testing.T) {
 	g, m := startGroup(t, 3)
 	g.stopped = stoppedWorker
-	describe := func(tasks []worker.TaskStatus) (out string) {
+	describe := func(tasks []status.TaskStatus) (out string) {
 		for _, task := range tasks {
 			out += fmt.Sprint(task.ID, task.Metrics["n"], task.Warnings[0].Kind, " ")
 		}
 		return out
 	}
 	for i := range m {
-		if got := describe(get[worker.Status](t, m[i].url+"/connectors/b/status").Tasks); got != "0 10k 1 11k 2 12k 3 0worker_unreachable " {
+		if got := describe(get[status.Status](t, m[i].url+"/connectors/b/status").Tasks); got != "0 10k 1 11k 2 12k 3 0worker_unreachable " {
 			t.Errorf("worker %d returns the status %s", i, got)
 		}
-		if got := describe([]worker.TaskStatus{get[worker.TaskStatus](t, m[i].url+"/connectors/b/tasks/1/status")}); got != "1 11k " {
+		if got := describe([]status.TaskStatus{get[status.TaskStatus](t, m[i].url+"/connectors/b/tasks/1/status")}); got != "1 11k " {
 			t.Errorf("worker %d returns the task %s", i, got)
 		}
 		all := get[map[string]expandedConnector](t, m[i].url+"/connectors?expand=status&expand=info")
@@ -101,7 +101,7 @@ func TestStatusOfTasksElsewhere(t *testing.T) {
 			got != "0 0k 1 1k 2 2k 3 0worker_unreachable 0 10k 1 11k 2 12k 3 0worker_unreachable " {
 			t.Errorf("worker %d returns the list %s", i, got)
 		}
-		for _, st := range []worker.Status{get[worker.Status](t, m[i].url+"/connectors/b/status"), *all["b"].Status} {
+		for _, st := range []status.Status{get[status.Status](t, m[i].url+"/connectors/b/status"), *all["b"].Status} {
 			if len(st.Connector.Warnings) != len(m) {
 				t.Errorf("worker %d returns the warnings %v about the connector, want one of each worker", i, st.Connector.Warnings)
 			}
@@ -125,25 +125,25 @@ func TestMergeOverviews(t *testing.T) {
 	n := func(v int64) *int64 { return &v }
 	g, m := startGroup(t, 2)
 	g.stopped = stoppedWorker
-	own := worker.Overview{Next: 100, Connectors: []worker.Summary{
+	own := status.Overview{Next: 100, Connectors: []status.Summary{
 		{Name: "a", Read: 1, Lag: n(5), Samples: [][3]int64{{1}, {2}, {3}}}, {Name: "b", Error: "old", ErrorTime: 1, Warnings: []string{"y"}},
 	}}
-	others := map[string]worker.Overview{
-		workerID(m[1].url): {Next: 99, Connectors: []worker.Summary{ // has not taken sample 99 yet
+	others := map[string]status.Overview{
+		workerID(m[1].url): {Next: 99, Connectors: []status.Summary{ // has not taken sample 99 yet
 			{Name: "a", Read: 10, Written: 7, Lag: n(9), LagBytes: n(1), Samples: [][3]int64{{10, 1}, {20}, {30}, {40}}},
 			{Name: "b", Error: "new", ErrorTime: 2, Warnings: []string{"x"}, Samples: [][3]int64{{1}}}, {Name: "deleted"},
 		}},
-		"with a wrong clock": {Next: 5, Connectors: []worker.Summary{{Name: "b", Samples: [][3]int64{{5}, {6}}}}},
+		"with a wrong clock": {Next: 5, Connectors: []status.Summary{{Name: "b", Samples: [][3]int64{{5}, {6}}}}},
 	}
-	mergeOverviews(m[0], &own, others, []string{"x", "y"})
-	want := worker.Overview{Next: 99, Connectors: []worker.Summary{
+	mergeOverviews(partsOf(m[0]), &own, others, []string{"x", "y"})
+	want := status.Overview{Next: 99, Connectors: []status.Summary{
 		{Name: "a", Read: 11, Written: 7, Lag: n(9), LagBytes: n(1), Samples: [][3]int64{{10, 1}, {20}, {31}, {42}}},
 		{Name: "b", Error: "new", ErrorTime: 2, Warnings: []string{"x", "y"}, Samples: [][3]int64{{5}, {7}}},
 	}}
 	if !reflect.DeepEqual(own, want) {
 		t.Errorf("the overview is\n%+v, want\n%+v", own, want)
 	}
-	mergeOverviews(m[0], &own, map[string]worker.Overview{}, m[0].Peers())
+	mergeOverviews(partsOf(m[0]), &own, map[string]status.Overview{}, m[0].Peers())
 	if got := strings.Join(own.Connectors[0].Warnings, " "); strings.Count(got, "does not answer") != 2 {
 		t.Errorf("without other answers, the warnings are %s", got)
 	}

@@ -13,4 +13,4 @@ import (
 //go:embed openapi.json
 var openAPI []byte
 
-func getOpenAPI(context.Context, Herder, *http.Request) (any, error) { return openAPI, nil }
+func getOpenAPI(context.Context, *Herder, *http.Request) (any, error) { return openAPI, nil }

@@ -16,10 +16,15 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/live"
+	"github.com/connectd/connectd/internal/engine/replay"
+	"github.com/connectd/connectd/internal/engine/resources"
+	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -71,7 +76,7 @@ type (
 		Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
 	}
 	stateStores struct {
-		Stores []worker.StateStore `json:"stores"`
+		Stores []live.StateStore `json:"stores"`
 	}
 	statePage struct {
 		Entries []object `json:"entries"`
@@ -86,19 +91,19 @@ var operations = map[string]operation{
 	"GET /{$}":                                        {id: "serverInfo", summary: "Get details about this Connect worker and the ID of the Kafka cluster it is connected to", response: workerInfo{}},
 	"GET /health":                                     {id: "healthCheck", summary: "Health check endpoint to verify worker readiness and liveness", response: workerHealth{}, status: []int{200, 500, 503}},
 	"GET /connectors":                                 {id: "listConnectors", summary: "List all active connectors", query: map[string]any{"expand": []string{}}, response: oneOf{[]string{}, map[string]expandedConnector{}}},
-	"POST /connectors":                                {id: "createConnector", summary: "Create a new connector", request: createConnectorRequest{}, response: worker.Info{}, status: []int{201}},
-	"GET /connectors/{name}":                          {id: "getConnector", summary: "Get the details for the specified connector", response: worker.Info{}},
-	"DELETE /connectors/{name}":                       {id: "destroyConnector", summary: "Delete the specified connector", query: map[string]any{"drop": false}, response: worker.Dropped{}, status: []int{200, 204}},
+	"POST /connectors":                                {id: "createConnector", summary: "Create a new connector", request: createConnectorRequest{}, response: admin.Info{}, status: []int{201}},
+	"GET /connectors/{name}":                          {id: "getConnector", summary: "Get the details for the specified connector", response: admin.Info{}},
+	"DELETE /connectors/{name}":                       {id: "destroyConnector", summary: "Delete the specified connector", query: map[string]any{"drop": false}, response: resources.Dropped{}, status: []int{200, 204}},
 	"GET /connectors/{name}/config":                   {id: "getConnectorConfig", summary: "Get the configuration for the specified connector", response: settings{}},
-	"PUT /connectors/{name}/config":                   {id: "putConnectorConfig", summary: "Create or reconfigure the specified connector", request: settings{}, response: worker.Info{}, status: []int{200, 201}},
-	"PATCH /connectors/{name}/config":                 {id: "patchConnectorConfig", summary: "Change settings of the specified connector; null removes one", request: map[string]*string{}, response: worker.Info{}},
-	"GET /connectors/{name}/status":                   {id: "getConnectorStatus", summary: "Get the status for the specified connector", response: worker.Status{}},
-	"POST /connectors/{name}/restart":                 {id: "restartConnector", summary: "Restart the specified connector; 204 without parameters", query: map[string]any{"includeTasks": false, "onlyFailed": false}, response: worker.Status{}, status: []int{202, 204}},
+	"PUT /connectors/{name}/config":                   {id: "putConnectorConfig", summary: "Create or reconfigure the specified connector", request: settings{}, response: admin.Info{}, status: []int{200, 201}},
+	"PATCH /connectors/{name}/config":                 {id: "patchConnectorConfig", summary: "Change settings of the specified connector; null removes one", request: map[string]*string{}, response: admin.Info{}},
+	"GET /connectors/{name}/status":                   {id: "getConnectorStatus", summary: "Get the status for the specified connector", response: status.Status{}},
+	"POST /connectors/{name}/restart":                 {id: "restartConnector", summary: "Restart the specified connector; 204 without parameters", query: map[string]any{"includeTasks": false, "onlyFailed": false}, response: status.Status{}, status: []int{202, 204}},
 	"PUT /connectors/{name}/pause":                    {id: "pauseConnector", summary: "Pause the specified connector", status: []int{202}},
 	"PUT /connectors/{name}/resume":                   {id: "resumeConnector", summary: "Resume the specified connector", status: []int{202}},
 	"PUT /connectors/{name}/stop":                     {id: "stopConnector", summary: "Stop the specified connector", status: []int{204}},
-	"GET /connectors/{name}/tasks":                    {id: "getTaskConfigs", summary: "List all tasks and their configurations for the specified connector", response: []worker.TaskConfig{}},
-	"GET /connectors/{name}/tasks/{task}/status":      {id: "getTaskStatus", summary: "Get the state of the specified task for the specified connector", response: worker.TaskStatus{}},
+	"GET /connectors/{name}/tasks":                    {id: "getTaskConfigs", summary: "List all tasks and their configurations for the specified connector", response: []admin.TaskConfig{}},
+	"GET /connectors/{name}/tasks/{task}/status":      {id: "getTaskStatus", summary: "Get the state of the specified task for the specified connector", response: status.TaskStatus{}},
 	"POST /connectors/{name}/tasks/{task}/restart":    {id: "restartTask", summary: "Restart the specified task for the specified connector", status: []int{204}},
 	"GET /connectors/{name}/topics":                   {id: "getConnectorActiveTopics", summary: "Get the list of topics actively used by the specified connector", response: map[string]activeTopics{}},
 	"PUT /connectors/{name}/topics/reset":             {id: "resetConnectorActiveTopics", summary: "Reset the list of topics actively used by the specified connector", status: []int{202}},
@@ -118,17 +123,17 @@ var operations = map[string]operation{
 	"DELETE /connectors/{name}/state/{step}":          {id: "resetStateOfStep", summary: "Empty the state of a transform of a stopped connector", response: message{}},
 	"GET /connectors/{name}/state/{step}/{key...}":    {id: "getStateOfKey", summary: "Get the state of a transform for a key", query: map[string]any{"limit": 100, "after": "", "from": "", "to": "", "format": "json"}, response: object{}},
 	"POST /connectors/{name}/signals":                 {id: "signalConnector", summary: "Send a signal to a connector", request: signalRequest{}, response: signalRequest{}, status: []int{202}},
-	"GET /connectd/v1/connectors":                     {id: "getOverview", summary: "List all connectors with state, lag and throughput", query: map[string]any{"since": 0}, response: worker.Overview{}},
-	"GET /connectd/v1/connectors/{name}/pipeline":     {id: "getPipeline", summary: "Explain what a connector reads, transforms and writes", response: worker.Pipeline{}},
+	"GET /connectd/v1/connectors":                     {id: "getOverview", summary: "List all connectors with state, lag and throughput", query: map[string]any{"since": 0}, response: status.Overview{}},
+	"GET /connectd/v1/connectors/{name}/pipeline":     {id: "getPipeline", summary: "Explain what a connector reads, transforms and writes", response: status.Pipeline{}},
 	"GET /connectd/v1/connectors/{name}/replay":       {id: "getReplayed", summary: "List the error records that were replayed, by partition", response: map[string]map[string]string{}},
-	"POST /connectd/v1/connectors/{name}/replay":      {id: "replayErrors", summary: "Let a connector process error records again", request: worker.ReplayRequest{}, response: worker.Replay{}},
+	"POST /connectd/v1/connectors/{name}/replay":      {id: "replayErrors", summary: "Let a connector process error records again", request: replay.ReplayRequest{}, response: replay.Replay{}},
 	"GET /connectd/v1/connectors/{name}/tap":          {id: "tapConnector", summary: "Show what each step does to the next records of a connector, one in each line", query: map[string]any{"step": "", "limit": tapRecords, "rate": tapRate, "seconds": tapSeconds}, response: trace.Trace{}},
-	"GET /connectd/v1/leftovers":                      {id: "getLeftovers", summary: "List what deleted and changed connectors have left in other systems", response: []worker.Leftover{}},
-	"GET /connectd/v1/leftovers/{name}":               {id: "getConnectorLeftovers", summary: "List what a connector has left in other systems", response: []worker.Leftover{}},
+	"GET /connectd/v1/leftovers":                      {id: "getLeftovers", summary: "List what deleted and changed connectors have left in other systems", response: []resources.Leftover{}},
+	"GET /connectd/v1/leftovers/{name}":               {id: "getConnectorLeftovers", summary: "List what a connector has left in other systems", response: []resources.Leftover{}},
 	"DELETE /connectd/v1/leftovers/{name}":            {id: "dismissLeftovers", summary: "Forget what a connector has left, without dropping it", status: []int{204}},
-	"POST /connectd/v1/leftovers/{name}/drop":         {id: "dropLeftovers", summary: "Drop what a connector has left", response: worker.Dropped{}},
+	"POST /connectd/v1/leftovers/{name}/drop":         {id: "dropLeftovers", summary: "Drop what a connector has left", response: resources.Dropped{}},
 	"DELETE /connectd/v1/topics/{topic}":              {id: "deleteTopic", summary: "Delete a topic that no connector uses", status: []int{204}},
-	"GET /connectd/v1/topics":                         {id: "getAllTopics", summary: "List the topics of the worker's cluster", response: []worker.TopicInfo{}},
+	"GET /connectd/v1/topics":                         {id: "getAllTopics", summary: "List the topics of the worker's cluster", response: []topicadmin.TopicInfo{}},
 	"GET /connectd/v1/topics/{topic}/records":         {id: "getRecords", summary: "Read records of a topic as text", query: map[string]any{"from": "", "time": 0, "key": "", "contains": "", "limit": browse.DefaultRecords}, response: browse.Result{}},
 	"POST /connectd/v1/topics/{topic}/records":        {id: "writeRecords", summary: "Write records to a topic", request: browse.NewRecords{}, status: []int{204}},
 }

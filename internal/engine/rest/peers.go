@@ -20,8 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // Headers that are forwarded with requests, and returned with their responses. CORS headers and those of
@@ -113,7 +113,7 @@ func (a *relayed) send(w http.ResponseWriter) {
 
 // forward sends a client's request to another worker and returns its response. again says that the worker has not
 // handled the request, or that the request can be repeated.
-func (s *Server) forward(ctx context.Context, h Herder, r *http.Request, target string, body []byte, hop hops) (result any, again bool, err error) {
+func (s *Server) forward(ctx context.Context, h *Herder, r *http.Request, target string, body []byte, hop hops) (result any, again bool, err error) {
 	base, err := url.Parse(target)
 	if err != nil || base.Host == "" {
 		return nil, false, fmt.Errorf("%sinvalid URL %s of the worker", forwardFailed, target)
@@ -134,7 +134,7 @@ func (s *Server) forward(ctx context.Context, h Herder, r *http.Request, target 
 	// Without passwords, the other worker would take the certificate of this one for that of the user.
 	if user := callerOf(ctx).user; s.o.Access == nil && (user != Anonymous || base.Scheme == "https") {
 		req.Header.Set(userHeader, user)
-		if err := s.signed.sign(h, req, target, body); err != nil {
+		if err := s.signed.sign(h.Catalog, req, target, body); err != nil {
 			return nil, true, err
 		}
 	}
@@ -149,10 +149,10 @@ func (s *Server) forward(ctx context.Context, h Herder, r *http.Request, target 
 		answer.header.Set("Location", sameHost(r, location))
 	}
 	if answer.header.Get(unhandledHeader) != "" {
-		return nil, true, worker.ErrNotLeader
+		return nil, true, catalog.ErrNotLeader
 	}
 	// The client expects to see its change at this worker as well. If the topic cannot be read now, it will be later.
-	_ = h.Sync(ctx)
+	_ = h.Catalog.Sync(ctx)
 	return answer, false, nil
 }
 

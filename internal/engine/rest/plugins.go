@@ -18,7 +18,7 @@ type pluginEntry struct {
 	Version string             `json:"version,omitempty"`
 }
 
-func (s *Server) root(context.Context, Herder, *http.Request) (any, error) {
+func (s *Server) root(context.Context, *Herder, *http.Request) (any, error) {
 	return struct {
 		Version string `json:"version"`
 		Commit  string `json:"commit"`
@@ -26,7 +26,7 @@ func (s *Server) root(context.Context, Herder, *http.Request) (any, error) {
 	}{s.o.Version, s.o.Commit, *s.clusterID.Load()}, nil
 }
 
-func (s *Server) health(ctx context.Context, h Herder, _ *http.Request) (any, error) {
+func (s *Server) health(ctx context.Context, h *Herder, _ *http.Request) (any, error) {
 	type body struct {
 		Status  string `json:"status"`
 		Message string `json:"message"`
@@ -37,7 +37,7 @@ func (s *Server) health(ctx context.Context, h Herder, _ *http.Request) (any, er
 		return &reply{status: http.StatusServiceUnavailable, body: body{"starting", "Worker is still starting up.", nil}}, nil
 	}
 	warnings := callerOf(ctx).visibleWarnings(s.o.Warnings.List())
-	if err := h.Health(); err != nil {
+	if err := h.Worker.Health(); err != nil {
 		// 500 and the first sentence are those of Kafka Connect 4.3.1 (RootResource, WorkerStatus).
 		message := "Worker was unable to handle this request and may be unable to handle other requests. " + err.Error()
 		return &reply{status: http.StatusInternalServerError, body: body{"unhealthy", message, warnings}}, nil
@@ -47,7 +47,7 @@ func (s *Server) health(ctx context.Context, h Herder, _ *http.Request) (any, er
 
 // listPlugins returns the sinks and sources, or all plugins if connectorsOnly=false, in the order of
 // Kafka Connect.
-func (s *Server) listPlugins(_ context.Context, _ Herder, r *http.Request) (any, error) {
+func (s *Server) listPlugins(_ context.Context, _ *Herder, r *http.Request) (any, error) {
 	p := s.o.Plugins
 	out := []pluginEntry{}
 	for i := range p.Sinks {
@@ -79,7 +79,7 @@ func (s *Server) listPlugins(_ context.Context, _ Herder, r *http.Request) (any,
 }
 
 // pluginConfig returns the settings of a plugin, followed by those of the framework.
-func (s *Server) pluginConfig(_ context.Context, _ Herder, r *http.Request) (any, error) {
+func (s *Server) pluginConfig(_ context.Context, _ *Herder, r *http.Request) (any, error) {
 	name := r.PathValue("plugin")
 	keys, ok := validate.PluginKeys(s.o.Plugins, name)
 	if !ok {

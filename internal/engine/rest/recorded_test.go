@@ -79,14 +79,14 @@ func recordedCalls(t *testing.T) []call {
 	return out
 }
 
-// live is a server with a worker and a broker.
-type live struct {
+// running is a server with a worker and a broker.
+type running struct {
 	url, dir string
-	worker   *worker.Worker
+	worker   *worker.Herder
 	targets  map[string]string // the last requested state of each connector
 }
 
-func startLive(t *testing.T) live {
+func startLive(t *testing.T) running {
 	t.Helper()
 	addr := brokertest.Start(t)
 	settings, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": addr})
@@ -121,8 +121,8 @@ func startLive(t *testing.T) live {
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, w.Stop(testkit.Deadline(t))) })
 	s := New(Options{Version: "4.3.1", Commit: "26b251a451ce941d", ClusterID: "0LXjmYRZTjW0MjwRKn3Wrw", Plugins: plugins, Levels: &Levels{}, Log: log})
-	s.SetHerder(w)
-	return live{serve(t, s), dir, w, map[string]string{}}
+	s.SetHerder(HerderOf(w))
+	return running{serve(t, s), dir, w, map[string]string{}}
 }
 
 // serve runs a server on a free port until the end of the test.
@@ -141,18 +141,18 @@ func serve(t testing.TB, s *Server) string {
 }
 
 // paths replaces the placeholders for files in recorded requests.
-func (l live) paths() *strings.Replacer {
+func (l running) paths() *strings.Replacer {
 	return strings.NewReplacer("@FILE", filepath.Join(l.dir, "rest-in.txt"), "@SINK", filepath.Join(l.dir, "rest-out.txt"), "@WORK", l.dir)
 }
 
 // hide is the reverse of paths, for responses.
-func (l live) hide(s string) string {
+func (l running) hide(s string) string {
 	return strings.NewReplacer(filepath.Join(l.dir, "rest-in.txt"), "@FILE", filepath.Join(l.dir, "rest-out.txt"), "@SINK", l.dir, "@WORK",
 		strings.TrimPrefix(l.url, "http://"), "127.0.0.1:18083").Replace(s)
 }
 
 // do sends a recorded request.
-func (l live) do(t *testing.T, c call) (status int, header http.Header, body string) {
+func (l running) do(t *testing.T, c call) (status int, header http.Header, body string) {
 	t.Helper()
 	var in io.Reader
 	if c.Request.Body != nil {
@@ -214,7 +214,7 @@ func TestRecordedCalls(t *testing.T) {
 }
 
 // answered returns the difference with the current response.
-func (l live) answered(t *testing.T, c call, d difference) difference {
+func (l running) answered(t *testing.T, c call, d difference) difference {
 	t.Helper()
 	status, _, body := l.do(t, c)
 	if status != c.Status {
@@ -226,7 +226,7 @@ func (l live) answered(t *testing.T, c call, d difference) difference {
 
 // rest waits until every connector has its requested state, as it was done for the recording. The tasks of a
 // connector must have the same state or be FAILED.
-func (l live) rest(t *testing.T) {
+func (l running) rest(t *testing.T) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -240,7 +240,7 @@ func (l live) rest(t *testing.T) {
 }
 
 // note records the state that a call requests for a connector.
-func (l live) note(c call) {
+func (l running) note(c call) {
 	name, op, _ := strings.Cut(strings.TrimPrefix(c.Request.Path, "/connectors/"), "/")
 	switch op {
 	case "pause":
@@ -259,10 +259,10 @@ func (l live) note(c call) {
 	}
 }
 
-func (l live) atRest(t *testing.T) bool {
+func (l running) atRest(t *testing.T) bool {
 	t.Helper()
-	for _, name := range l.worker.Names() {
-		status, err := l.worker.Status(name)
+	for _, name := range l.worker.Catalog.Names() {
+		status, err := l.worker.Statuses.Status(name)
 		if err != nil {
 			return false
 		}
@@ -270,7 +270,7 @@ func (l live) atRest(t *testing.T) bool {
 		if target == "" {
 			target = "RUNNING"
 		}
-		info, err := l.worker.Info(name)
+		info, err := l.worker.Connectors.Info(name)
 		testkit.Must(t, err)
 		if status.Connector.State != target || len(status.Tasks) != len(info.Tasks) || target == "RUNNING" && len(info.Tasks) == 0 {
 			return false
@@ -286,7 +286,7 @@ func (l live) atRest(t *testing.T) bool {
 
 // settled compares a response and returns the differences. Since state changes take time, it repeats GET requests
 // until the responses are equal.
-func (l live) settled(t *testing.T, c call, d difference) string {
+func (l running) settled(t *testing.T, c call, d difference) string {
 	t.Helper()
 	want := difference{Status: c.Status, Body: c.Body}
 	if d.Status != 0 {

@@ -7,17 +7,17 @@ import (
 	"net/http"
 
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/replay"
 )
 
-func getReplayed(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	done, err := h.Replayed(ctx, r.PathValue("name"))
+func getReplayed(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	done, err := h.Replays.Replayed(ctx, r.PathValue("name"))
 	return map[string]any{"replayed": done}, err
 }
 
 // postReplay lets a connector process error records again.
-func postReplay(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	var q worker.ReplayRequest
+func postReplay(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	var q replay.ReplayRequest
 	if err := decodeObject(r.Body, &q); err != nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + ` (the form is {"records": ["partition:offset"]} or {"all": true})`}
 	}
@@ -27,5 +27,5 @@ func postReplay(ctx context.Context, h Herder, r *http.Request) (any, error) {
 		}
 	}
 	q.Readable = callerOf(ctx).topics(h, records)
-	return h.Replay(ctx, r.PathValue("name"), q)
+	return h.Replays.Replay(ctx, r.PathValue("name"), q)
 }

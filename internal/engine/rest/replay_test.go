@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/replay"
 )
 
-func (h *herder) Replay(_ context.Context, name string, q worker.ReplayRequest) (worker.Replay, error) {
+func (h *herder) Replay(_ context.Context, name string, q replay.ReplayRequest) (replay.Replay, error) {
 	q.Readable = nil
 	h.ask("replay %s %+v", name, q)
-	return worker.Replay{Topic: "errors"}, h.err
+	return replay.Replay{Topic: "errors"}, h.err
 }
 
 func TestReplay(t *testing.T) {

@@ -13,8 +13,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/engine/live"
+	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -34,20 +36,20 @@ type tenants struct{ herder }
 
 func (*tenants) Names() []string { return []string{"billing", "dev-a", "orders-in"} }
 
-func (*tenants) Topics(name string) ([]string, error) {
+func (*tenants) ActiveTopics(name string) ([]string, error) {
 	return map[string][]string{"orders-in": {"orders"}, "billing": {"invoices"}}[name], nil
 }
 
-func (t *tenants) Overview(int64) worker.Overview {
-	out := worker.Overview{Connectors: []worker.Summary{}}
+func (t *tenants) Overview(int64) status.Overview {
+	out := status.Overview{Connectors: []status.Summary{}}
 	for _, name := range t.Names() {
-		out.Connectors = append(out.Connectors, worker.Summary{Name: name})
+		out.Connectors = append(out.Connectors, status.Summary{Name: name})
 	}
 	return out
 }
 
-func (*tenants) AllTopics(context.Context) ([]worker.TopicInfo, error) {
-	return []worker.TopicInfo{{Name: "invoices"}, {Name: "orders"}, {Name: "other"}}, nil
+func (*tenants) AllTopics(context.Context) ([]topicadmin.TopicInfo, error) {
+	return []topicadmin.TopicInfo{{Name: "invoices"}, {Name: "orders"}, {Name: "other"}}, nil
 }
 
 func (*tenants) Records(context.Context, string, browse.Query) (browse.Result, error) {
@@ -56,8 +58,8 @@ func (*tenants) Records(context.Context, string, browse.Query) (browse.Result, e
 
 func (*tenants) Write(context.Context, string, browse.NewRecords) error { return nil }
 
-func (*tenants) ReadState(_ context.Context, _ string, _ worker.StateQuery, fn func(worker.StateEntry) bool) error {
-	fn(worker.StateEntry{JSON: []byte(`{}`), Only: true})
+func (*tenants) ReadState(_ context.Context, _ string, _ live.StateQuery, fn func(live.StateEntry) bool) error {
+	fn(live.StateEntry{JSON: []byte(`{}`), Only: true})
 	return nil
 }
 
@@ -73,7 +75,7 @@ func protected(t *testing.T) (*Server, *bytes.Buffer) {
 	var log bytes.Buffer
 	s := New(Options{Plugins: &connect.Plugins{}, Levels: &Levels{}, Roles: roles, Log: slog.New(slog.NewTextHandler(&log, nil)),
 		Access: func(_, password string) bool { return password == "pw-marker" }})
-	s.SetHerder(&tenants{})
+	s.SetHerder(partsOf(&tenants{}))
 	return s, &log
 }
 

@@ -17,7 +17,7 @@ import (
 
 // handler handles a request. The result is the response body, or a *reply to set the status as well;
 // nil is an empty body.
-type handler func(ctx context.Context, h Herder, r *http.Request) (any, error)
+type handler func(ctx context.Context, h *Herder, r *http.Request) (any, error)
 
 // action is a handler, the right that its callers need, and the worker of the group on which it runs.
 type action struct {

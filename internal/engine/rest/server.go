@@ -18,67 +18,9 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/ui"
 )
-
-// Herder has the operations that the API offers; *worker.Worker implements it.
-type Herder interface {
-	Health() error
-	Names() []string
-	Info(name string) (worker.Info, error)
-	Revision(name string) worker.Revision
-	Create(ctx context.Context, name string, config map[string]string, target topics.Target, initial ...connect.Position) (worker.Info, error)
-	Put(ctx context.Context, name string, config map[string]string, conditions ...worker.Condition) (info worker.Info, created bool, err error)
-	Patch(ctx context.Context, name string, patch map[string]*string, conditions ...worker.Condition) (worker.Info, error)
-	Delete(ctx context.Context, name string, conditions ...worker.Condition) error
-	HasLeft(name string) bool
-	Leftovers(ctx context.Context, name string) ([]worker.Leftover, error)
-	DropLeftovers(ctx context.Context, name string) (worker.Dropped, error)
-	DismissLeftovers(ctx context.Context, name string) error
-	DeleteTopic(ctx context.Context, topic string) error
-	SetTarget(ctx context.Context, name string, target topics.Target) error
-	Restart(ctx context.Context, r topics.Restart) (worker.Status, error)
-	RestartTask(ctx context.Context, name string, task int) error
-	Status(name string) (worker.Status, error)
-	TaskStatus(name string, task int) (worker.TaskStatus, error)
-	TaskConfigs(name string) ([]worker.TaskConfig, error)
-	Topics(name string) ([]string, error)
-	OwnTopics(mine func(connector string) bool) worker.OwnTopics
-	ResetTopics(ctx context.Context, name string) error
-	Positions(ctx context.Context, name string) ([]connect.Position, error)
-	AlterPositions(ctx context.Context, name string, ps []connect.Position, state string) (string, error)
-	ResetPositions(ctx context.Context, name string) (string, error)
-	StateStores(name string) ([]worker.StateStore, error)
-	ReadState(ctx context.Context, name string, q worker.StateQuery, fn func(worker.StateEntry) bool) error
-	StateHere(name string) (worker.StateHere, error)
-	ReadStateHere(ctx context.Context, name string, q worker.StateQuery, fn func(worker.StateEntry) bool) error
-	ResetState(ctx context.Context, name, step string) (string, error)
-	Signal(ctx context.Context, name string, s connect.Signal) error
-	Validate(ctx context.Context, plugin string, config map[string]string) (*validate.ConfigInfos, error)
-	Reports(connector string) map[string]map[int]worker.TaskReport
-	Overview(since int64) worker.Overview
-	Pipeline(name string) (worker.Pipeline, error)
-	Activity(name string) worker.StageActivity
-	Tap(ctx context.Context, name string, q worker.TapQuery, opened func(), fn func(trace.Trace) bool) error
-	AllTopics(ctx context.Context) ([]worker.TopicInfo, error)
-	Records(ctx context.Context, topic string, q browse.Query) (browse.Result, error)
-	Write(ctx context.Context, topic string, n browse.NewRecords) error
-	Replay(ctx context.Context, name string, q worker.ReplayRequest) (worker.Replay, error)
-	Replayed(ctx context.Context, name string) (map[int32]worker.OffsetSet, error)
-	Leader(ctx context.Context) (url string, err error)
-	Owner(ctx context.Context, connector string, task int) (url string, err error)
-	Peers() []string
-	Sync(ctx context.Context) error
-	URL() string
-	SigningKey() []byte
-	VerificationKeys() [][]byte
-}
 
 // Options configure a Server.
 type Options struct {
@@ -140,7 +82,7 @@ type Server struct {
 	signed    *signatures
 	process   string
 
-	herder  Herder        // set before ready is closed, then immutable
+	herder  *Herder       // set before ready is closed, then immutable
 	ready   chan struct{} // closed by SetHerder
 	closing chan struct{} // closed by Close
 
@@ -163,13 +105,13 @@ func New(o Options) *Server {
 }
 
 // SetHerder makes the server ready. It must be called only once.
-func (s *Server) SetHerder(h Herder) {
+func (s *Server) SetHerder(h *Herder) {
 	s.herder = h
 	close(s.ready)
 }
 
 // get returns the Herder, or nil if it has not been set.
-func (s *Server) get() Herder {
+func (s *Server) get() *Herder {
 	select {
 	case <-s.ready:
 		return s.herder
@@ -179,7 +121,7 @@ func (s *Server) get() Herder {
 }
 
 // await waits for the Herder. It returns an error with status 503 if ctx or the server ends first.
-func (s *Server) await(ctx context.Context) (Herder, error) {
+func (s *Server) await(ctx context.Context) (*Herder, error) {
 	select {
 	case <-s.ready:
 		return s.herder, nil

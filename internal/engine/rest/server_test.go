@@ -15,17 +15,34 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/engine/worker"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
-// herder is a Herder that records its calls. Unexpected operations panic, since the embedded interface is nil.
+// whole is a fake of all parts of a Herder.
+type whole interface {
+	Worker
+	Catalog
+	Connectors
+	Statuses
+	Offsets
+	Resources
+	Topics
+	Replays
+	Tasks
+}
+
+func partsOf(w whole) *Herder { return &Herder{w, w, w, w, w, w, w, w, w} }
+
+// herder is a whole that records its calls. Unexpected operations panic, since the embedded interface is nil.
 type herder struct {
-	Herder
+	whole
 	asked  []string
 	config map[string]string
 	err    error
@@ -34,7 +51,7 @@ type herder struct {
 	classes map[string]string
 }
 
-func (*herder) OwnTopics(func(string) bool) worker.OwnTopics { return worker.OwnTopics{} }
+func (*herder) OwnTopics(func(string) bool) topicadmin.OwnTopics { return topicadmin.OwnTopics{} }
 
 func (h *herder) ask(format string, args ...any) {
 	h.asked = append(h.asked, fmt.Sprintf(format, args...))
@@ -59,13 +76,13 @@ func (h *herder) VerificationKeys() [][]byte { return h.keys }
 
 func (h *herder) Names() []string { return []string{"a", "b"} }
 
-func (h *herder) Info(name string) (worker.Info, error) {
+func (h *herder) Info(name string) (admin.Info, error) {
 	h.ask("info %s", name)
-	return worker.Info{Name: name, Config: h.settings(name), Tasks: []worker.TaskID{}, Type: "source"}, h.err
+	return admin.Info{Name: name, Config: h.settings(name), Tasks: []admin.TaskID{}, Type: "source"}, h.err
 }
 
-func (h *herder) Revision(string) worker.Revision {
-	return worker.Revision{Config: int64(len(h.asked))}
+func (h *herder) Revision(string) admin.Revision {
+	return admin.Revision{Config: int64(len(h.asked))}
 }
 
 func (h *herder) settings(name string) map[string]string {
@@ -76,33 +93,33 @@ func (h *herder) settings(name string) map[string]string {
 	return out
 }
 
-func (h *herder) Status(name string) (worker.Status, error) {
-	return worker.Status{Name: name}, h.err
+func (h *herder) Status(name string) (status.Status, error) {
+	return status.Status{Name: name}, h.err
 }
 
-func (h *herder) Create(_ context.Context, name string, config map[string]string, target topics.Target, initial ...connect.Position) (worker.Info, error) {
+func (h *herder) Create(_ context.Context, name string, config map[string]string, target topics.Target, initial ...connect.Position) (admin.Info, error) {
 	at := ""
 	for _, p := range initial {
 		at += fmt.Sprintf(" %s at %s", asJSON(p.Partition), asJSON(p.Offset))
 	}
 	h.ask("create %q %s%s", name, target, at)
 	h.config = config
-	return worker.Info{Name: name}, h.err
+	return admin.Info{Name: name}, h.err
 }
 
-func (h *herder) Put(_ context.Context, name string, config map[string]string, _ ...worker.Condition) (worker.Info, bool, error) {
+func (h *herder) Put(_ context.Context, name string, config map[string]string, _ ...admin.Condition) (admin.Info, bool, error) {
 	h.ask("put %s", name)
 	h.config = config
-	return worker.Info{Name: name}, false, h.err
+	return admin.Info{Name: name}, false, h.err
 }
 
-func (h *herder) Patch(_ context.Context, name string, patch map[string]*string, _ ...worker.Condition) (worker.Info, error) {
+func (h *herder) Patch(_ context.Context, name string, patch map[string]*string, _ ...admin.Condition) (admin.Info, error) {
 	text, _ := json.Marshal(patch)
 	h.ask("patch %s %s", name, text)
-	return worker.Info{Name: name}, h.err
+	return admin.Info{Name: name}, h.err
 }
 
-func (h *herder) Delete(_ context.Context, name string, _ ...worker.Condition) error {
+func (h *herder) Delete(_ context.Context, name string, _ ...admin.Condition) error {
 	h.ask("delete %s", name)
 	return h.err
 }
@@ -112,9 +129,9 @@ func (h *herder) SetTarget(_ context.Context, name string, target topics.Target)
 	return h.err
 }
 
-func (h *herder) Restart(_ context.Context, r topics.Restart) (worker.Status, error) {
+func (h *herder) Restart(_ context.Context, r topics.Restart) (status.Status, error) {
 	h.ask("restart %s %t %t", r.Connector, r.IncludeTasks, r.OnlyFailed)
-	return worker.Status{Name: r.Connector}, h.err
+	return status.Status{Name: r.Connector}, h.err
 }
 
 func (h *herder) RestartTask(_ context.Context, name string, task int) error {
@@ -139,11 +156,11 @@ func (h *herder) Signal(_ context.Context, name string, s connect.Signal) error 
 	return h.err
 }
 
-func server(h Herder) *Server {
+func server(h whole) *Server {
 	s := New(Options{Version: "1", Commit: "2", ClusterID: "3", Plugins: &connect.Plugins{}, Levels: &Levels{},
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "metric 1\n") })})
 	if h != nil {
-		s.SetHerder(h)
+		s.SetHerder(partsOf(h))
 	}
 	return s
 }
@@ -220,17 +237,17 @@ func TestOperations(t *testing.T) {
 // conditional is a herder with version 7 of the connector a.
 type conditional struct{ herder }
 
-func (c *conditional) Info(name string) (worker.Info, error) {
-	return worker.Info{Name: name, Version: 7, Config: map[string]string{}}, nil
+func (c *conditional) Info(name string) (admin.Info, error) {
+	return admin.Info{Name: name, Version: 7, Config: map[string]string{}}, nil
 }
 
-func (c *conditional) Put(_ context.Context, name string, _ map[string]string, conditions ...worker.Condition) (worker.Info, bool, error) {
+func (c *conditional) Put(_ context.Context, name string, _ map[string]string, conditions ...admin.Condition) (admin.Info, bool, error) {
 	for _, holds := range conditions {
 		if !holds(7, name == "a") {
-			return worker.Info{}, false, &problem.Error{Status: 412, Message: "changed"}
+			return admin.Info{}, false, &problem.Error{Status: 412, Message: "changed"}
 		}
 	}
-	return worker.Info{Name: name, Version: 8}, false, nil
+	return admin.Info{Name: name, Version: 8}, false, nil
 }
 
 func TestEntityTags(t *testing.T) {

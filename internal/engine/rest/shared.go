@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/connectd/connectd/internal/coalesce"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/admin"
 )
 
 // sharedAnswer is a response for all clients that were waiting when building it started.
@@ -90,20 +90,20 @@ type infos struct {
 }
 
 type infoText struct {
-	revision worker.Revision
+	revision admin.Revision
 	text     []byte
 }
 
 // get returns the info of a connector as JSON.
-func (c *infos) get(h Herder, name string) ([]byte, error) {
-	now := h.Revision(name)
+func (c *infos) get(h *Herder, name string) ([]byte, error) {
+	now := h.Connectors.Revision(name)
 	c.mu.Lock()
 	known, ok := c.all[name]
 	c.mu.Unlock()
 	if ok && known.revision == now {
 		return known.text, nil
 	}
-	info, err := h.Info(name)
+	info, err := h.Connectors.Info(name)
 	if err != nil {
 		return nil, err
 	}
@@ -122,10 +122,10 @@ func (c *infos) get(h Herder, name string) ([]byte, error) {
 }
 
 // forget removes deleted connectors, if there are many.
-func (c *infos) forget(h Herder) {
+func (c *infos) forget(h *Herder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if names := h.Names(); len(c.all) > 2*len(names)+100 {
+	if names := h.Catalog.Names(); len(c.all) > 2*len(names)+100 {
 		clear(c.all)
 	}
 }

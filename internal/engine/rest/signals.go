@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // signalRequest is the body of POST /connectors/{name}/signals.
@@ -27,7 +27,7 @@ type signalRequest struct {
 }
 
 // postSignal returns status 202 once the signal is part of a committed offset.
-func (s *Server) postSignal(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) postSignal(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	q, err := decodeSignal(r)
 	if err != nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: err.Error()}
@@ -47,7 +47,7 @@ func (s *Server) postSignal(ctx context.Context, h Herder, r *http.Request) (any
 
 // signal sends a signal to the tasks of a connector on all workers. If one of them has just stopped, it waits until another
 // one has taken over the task.
-func (s *Server) signal(ctx context.Context, h Herder, name string, signal connect.Signal) error {
+func (s *Server) signal(ctx context.Context, h *Herder, name string, signal connect.Signal) error {
 	text, err := json.Marshal(signal)
 	if err != nil {
 		return err
@@ -69,11 +69,11 @@ func (s *Server) signal(ctx context.Context, h Herder, name string, signal conne
 }
 
 // signalAll sends a signal once. sent says that some tasks have received it in spite of the error.
-func (s *Server) signalAll(ctx context.Context, h Herder, name string, signal connect.Signal, text []byte) (sent bool, err error) {
-	st, err := h.Status(name)
-	peers, self := owners(h, st.Tasks), workerID(h.URL())
-	if err != nil || len(peers) == 0 || slices.ContainsFunc(st.Tasks, func(t worker.TaskStatus) bool { return t.WorkerID == self }) {
-		if err := h.Signal(ctx, name, signal); err != nil {
+func (s *Server) signalAll(ctx context.Context, h *Herder, name string, signal connect.Signal, text []byte) (sent bool, err error) {
+	st, err := h.Statuses.Status(name)
+	peers, self := owners(h, st.Tasks), workerID(h.Worker.URL())
+	if err != nil || len(peers) == 0 || slices.ContainsFunc(st.Tasks, func(t status.TaskStatus) bool { return t.WorkerID == self }) {
+		if err := h.Tasks.Signal(ctx, name, signal); err != nil {
 			return false, err
 		}
 		sent = true
@@ -93,12 +93,12 @@ func (s *Server) signalAll(ctx context.Context, h Herder, name string, signal co
 }
 
 // receiveSignal handles a signal that another worker has received.
-func receiveSignal(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func receiveSignal(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	var signal connect.Signal
 	if err := decodeObject(r.Body, &signal); err != nil {
 		return nil, err
 	}
-	return &reply{status: http.StatusNoContent}, h.Signal(ctx, r.PathValue("name"), signal)
+	return &reply{status: http.StatusNoContent}, h.Tasks.Signal(ctx, r.PathValue("name"), signal)
 }
 
 func decodeSignal(r *http.Request) (signalRequest, error) {

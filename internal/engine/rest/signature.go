@@ -35,6 +35,13 @@ const (
 // signatureAge is how old a signed request can be. The clocks of the workers may differ by as much.
 const signatureAge = time.Minute
 
+// Keys are the session keys of the group.
+type Keys interface {
+	// SigningKey is nil, and VerificationKeys is empty, until this worker has read one.
+	SigningKey() []byte
+	VerificationKeys() [][]byte
+}
+
 // signatures signs requests to other workers with the session key of the group, and checks those from others.
 //
 // Kafka Connect signs the body only. Whoever reads one request on the network could then repeat it, also with another
@@ -65,7 +72,7 @@ func signedText(r *http.Request, target, uri string, body []byte) []byte {
 }
 
 // sign adds a signature to a request. The status of the error is 503 if this worker has not read a session key yet.
-func (s *signatures) sign(h Herder, r *http.Request, target string, body []byte) error {
+func (s *signatures) sign(h Keys, r *http.Request, target string, body []byte) error {
 	key := h.SigningKey()
 	if key == nil {
 		return noSessionKey()
@@ -82,9 +89,9 @@ func noSessionKey() error {
 	return &problem.Error{Status: http.StatusServiceUnavailable, Message: "This worker is still starting up and has not been able to read a session key from the config topic yet"}
 }
 
-// verify returns an error unless another worker of the group has signed the request. Statuses and messages are those of
+// verify returns an error unless another worker of the group has signed the request for the one at self. Statuses and messages are those of
 // Kafka Connect 4.3 (DistributedHerder). The body can be read again afterwards.
-func (s *signatures) verify(h Herder, r *http.Request) error {
+func (s *signatures) verify(h Keys, self string, r *http.Request) error {
 	signature, algorithm := r.Header.Get(signatureHeader), r.Header.Get(algorithmHeader)
 	if signature == "" || algorithm == "" {
 		return &problem.Error{Status: http.StatusBadRequest, Message: "Internal request missing required signature"}
@@ -104,7 +111,7 @@ func (s *signatures) verify(h Herder, r *http.Request) error {
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	given, err := base64.StdEncoding.DecodeString(signature)
-	text := signedText(r, h.URL(), r.RequestURI, body)
+	text := signedText(r, self, r.RequestURI, body)
 	if err != nil || !slices.ContainsFunc(keys, func(key []byte) bool {
 		mac := topics.NewMAC(algorithm, key)
 		_, _ = mac.Write(text)

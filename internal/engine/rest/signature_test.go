@@ -18,6 +18,8 @@ import (
 	"github.com/connectd/connectd/internal/testkit"
 )
 
+const self = "http://localhost:8083/"
+
 const signedTarget = "http://localhost:8083/connectors/a%2Fb/status?x=1"
 
 // signedRequest returns a request as the worker at localhost:8083 receives it.
@@ -53,7 +55,7 @@ func TestSignatures(t *testing.T) {
 	} {
 		r := signedRequest(t, s, "old", "{}")
 		c.change(r)
-		err := s.verify(h, r)
+		err := s.verify(h, self, r)
 		if c.status == 200 {
 			testkit.Must(t, err)
 			if body, _ := io.ReadAll(r.Body); string(body) != "{}" {
@@ -65,10 +67,10 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("with another %s, the result is %v", name, err)
 		}
 	}
-	if err := s.verify(h, signedRequest(t, s, "other", "")); problemOf(err).Status != 403 {
+	if err := s.verify(h, self, signedRequest(t, s, "other", "")); problemOf(err).Status != 403 {
 		t.Errorf("with another key, the result is %v", err)
 	}
-	if err := s.verify(&herder{}, signedRequest(t, s, "new", "")); problemOf(err).Status != 503 {
+	if err := s.verify(&herder{}, self, signedRequest(t, s, "new", "")); problemOf(err).Status != 503 {
 		t.Errorf("without a key, the result is %v", err)
 	}
 }
@@ -77,8 +79,8 @@ func TestSignatures(t *testing.T) {
 func TestRepeatedSignatures(t *testing.T) {
 	s, h := newSignatures(Options{}), &herder{keys: [][]byte{[]byte("k")}}
 	r := signedRequest(t, s, "k", "")
-	testkit.Must(t, s.verify(h, r))
-	if err := s.verify(h, r); err == nil || !strings.Contains(err.Error(), "received twice") {
+	testkit.Must(t, s.verify(h, self, r))
+	if err := s.verify(h, self, r); err == nil || !strings.Contains(err.Error(), "received twice") {
 		t.Errorf("the second result is %v", err)
 	}
 	now := time.Now()
@@ -89,7 +91,7 @@ func TestRepeatedSignatures(t *testing.T) {
 	for id := range s.seen {
 		s.seen[id] = now.Add(-time.Second)
 	}
-	if testkit.Must(t, s.verify(h, signedRequest(t, s, "k", ""))); len(s.seen) != 1 {
+	if testkit.Must(t, s.verify(h, self, signedRequest(t, s, "k", ""))); len(s.seen) != 1 {
 		t.Errorf("%d requests are remembered", len(s.seen))
 	}
 }

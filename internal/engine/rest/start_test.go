@@ -39,7 +39,7 @@ func TestRequestsWaitForTheWorker(t *testing.T) {
 	if w := ask(s, "GET", "/health", ""); !strings.Contains(w.Body.String(), `"status":"starting"`) {
 		t.Errorf("health is %s", w.Body)
 	}
-	s.SetHerder(&herder{})
+	s.SetHerder(partsOf(&herder{}))
 	if w := <-answers; w.Code != 200 {
 		t.Errorf("the request that waited returned %d %s", w.Code, w.Body)
 	}

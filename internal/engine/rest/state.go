@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 const (
@@ -31,8 +31,8 @@ const (
 	maxPage = 4 << 20
 )
 
-func resetState(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	message, err := h.ResetState(ctx, r.PathValue("name"), r.PathValue("step"))
+func resetState(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	message, err := h.Offsets.ResetState(ctx, r.PathValue("name"), r.PathValue("step"))
 	return map[string]string{"message": message}, err
 }
 
@@ -45,7 +45,7 @@ type entriesPage struct {
 
 // getState returns a page of entries, or all of them as lines. If the path has a key with exactly one entry, that is the
 // response.
-func (s *Server) getState(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getState(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	q, err := parseStateQuery(r)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (s *Server) getState(ctx context.Context, h Herder, r *http.Request) (any, 
 	if q.lines {
 		return &stream{func(out *lineWriter) error {
 			n := 0
-			return q.run(r.Context(), s, h, q.limit, func(e worker.StateEntry) bool {
+			return q.run(r.Context(), s, h, q.limit, func(e live.StateEntry) bool {
 				n++
 				return out.write(e.JSON) && n != q.limit
 			})
@@ -62,8 +62,8 @@ func (s *Server) getState(ctx context.Context, h Herder, r *http.Request) (any, 
 	limit := cmp.Or(q.limit, defaultEntries)
 	page := entriesPage{Entries: []json.RawMessage{}}
 	only, size := false, 0
-	var last worker.StateCursor
-	err = q.run(ctx, s, h, limit+1, func(e worker.StateEntry) bool {
+	var last live.StateCursor
+	err = q.run(ctx, s, h, limit+1, func(e live.StateEntry) bool {
 		if len(page.Entries) == limit || size >= maxPage {
 			page.Next = cursorText(last)
 			return false
@@ -80,22 +80,22 @@ func (s *Server) getState(ctx context.Context, h Herder, r *http.Request) (any, 
 
 // stateQuery is a parsed request for entries.
 type stateQuery struct {
-	worker.StateQuery
+	live.StateQuery
 	name  string
 	limit int // 0 if it is not set
 	lines bool
 }
 
 // run reads the entries; fn returns false after most of them at the latest. A key without any has the status 404.
-func (q *stateQuery) run(ctx context.Context, s *Server, h Herder, most int, fn func(worker.StateEntry) bool) error {
+func (q *stateQuery) run(ctx context.Context, s *Server, h *Herder, most int, fn func(live.StateEntry) bool) error {
 	found := false
-	notice := func(e worker.StateEntry) bool {
+	notice := func(e live.StateEntry) bool {
 		found = true
 		return fn(e)
 	}
 	var err error
-	if len(h.Peers()) == 0 {
-		err = h.ReadState(ctx, q.name, q.StateQuery, notice)
+	if len(h.Worker.Peers()) == 0 {
+		err = h.Tasks.ReadState(ctx, q.name, q.StateQuery, notice)
 	} else {
 		err = s.readState(ctx, h, q, most, notice)
 	}
@@ -174,14 +174,14 @@ func parseTime(text string) (*int64, error) {
 	return &ms, nil
 }
 
-func cursorText(c worker.StateCursor) string {
+func cursorText(c live.StateCursor) string {
 	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, uint32(c.Partition)), c.Position...))
 }
 
-func parseCursor(text string) (*worker.StateCursor, error) {
+func parseCursor(text string) (*live.StateCursor, error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(b) <= 4 {
 		return nil, fmt.Errorf("must be the member next of a response")
 	}
-	return &worker.StateCursor{Partition: int32(binary.BigEndian.Uint32(b)), Position: b[4:]}, nil
+	return &live.StateCursor{Partition: int32(binary.BigEndian.Uint32(b)), Position: b[4:]}, nil
 }

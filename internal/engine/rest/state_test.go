@@ -13,18 +13,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
-func (h *herder) StateStores(name string) ([]worker.StateStore, error) {
-	return []worker.StateStore{{Step: "sum", Type: "Window", Changelog: name + "-changelog", Partitions: []worker.PartitionState{{Partition: 3, Task: 1, Bytes: 7}}}}, h.err
+func (h *herder) StateStores(name string) ([]live.StateStore, error) {
+	return []live.StateStore{{Step: "sum", Type: "Window", Changelog: name + "-changelog", Partitions: []live.PartitionState{{Partition: 3, Task: 1, Bytes: 7}}}}, h.err
 }
 
 // ReadState returns five entries in each of two partitions. The key "one" has a single entry, "none" has none. The step
 // "broken" fails after three entries.
-func (h *herder) ReadState(_ context.Context, name string, q worker.StateQuery, fn func(worker.StateEntry) bool) error {
+func (h *herder) ReadState(_ context.Context, name string, q live.StateQuery, fn func(live.StateEntry) bool) error {
 	if h.err != nil || q.Key != nil && *q.Key == "none" {
 		return h.err
 	}
@@ -39,7 +39,7 @@ func (h *herder) ReadState(_ context.Context, name string, q worker.StateQuery, 
 			if q.Step == "broken" && i == 3 {
 				return errors.New("the disk is broken")
 			}
-			e := worker.StateEntry{Cursor: worker.StateCursor{Partition: p, Position: []byte{i}}, JSON: fmt.Appendf(nil, `{"p":%d,"i":%d}`, p, i)}
+			e := live.StateEntry{Cursor: live.StateCursor{Partition: p, Position: []byte{i}}, JSON: fmt.Appendf(nil, `{"p":%d,"i":%d}`, p, i)}
 			if e.Only = q.Key != nil && *q.Key == "one"; e.Only {
 				e.JSON = fmt.Appendf(nil, `{"of":"%s"}`, name)
 			}

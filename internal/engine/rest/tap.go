@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 )
 
 // Limits of a tap, and what it has by default.
@@ -24,15 +24,15 @@ const (
 )
 
 // tap returns what the steps of a connector do to its next records, as lines.
-func (s *Server) tap(ctx context.Context, h Herder, r *http.Request) (any, error) {
-	if len(h.Peers()) > 0 {
+func (s *Server) tap(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	if len(h.Worker.Peers()) > 0 {
 		return s.tapAll(h, r)
 	}
 	return s.tapHere(ctx, h, r)
 }
 
 // tapHere shows the tasks that run on this worker.
-func (s *Server) tapHere(_ context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) tapHere(_ context.Context, h *Herder, r *http.Request) (any, error) {
 	q, err := parseTap(r)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (s *Server) tapHere(_ context.Context, h Herder, r *http.Request) (any, err
 	return &stream{func(out *lineWriter) error {
 		ctx, cancel := s.untilClosed(r.Context())
 		defer cancel()
-		return h.Tap(ctx, r.PathValue("name"), q, out.flush, func(t trace.Trace) bool {
+		return h.Tasks.Tap(ctx, r.PathValue("name"), q, out.flush, func(t trace.Trace) bool {
 			line, err := encode(t)
 			if err != nil || !out.write(bytes.TrimSuffix(line, []byte("\n"))) {
 				return false
@@ -51,8 +51,8 @@ func (s *Server) tapHere(_ context.Context, h Herder, r *http.Request) (any, err
 	}}, nil
 }
 
-func parseTap(r *http.Request) (worker.TapQuery, error) {
-	q, seconds := worker.TapQuery{Step: r.URL.Query().Get("step"), Limit: tapRecords, Rate: tapRate}, tapSeconds
+func parseTap(r *http.Request) (live.TapQuery, error) {
+	q, seconds := live.TapQuery{Step: r.URL.Query().Get("step"), Limit: tapRecords, Rate: tapRate}, tapSeconds
 	number := func(to *int, most int) func(string) error {
 		return func(text string) (err error) {
 			if *to, err = strconv.Atoi(text); err != nil || *to < 1 || *to > most {

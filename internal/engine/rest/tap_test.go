@@ -10,14 +10,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
-	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // Tap returns one trace, and for the connector "silent" none until ctx ends.
-func (h *herder) Tap(ctx context.Context, name string, q worker.TapQuery, opened func(), fn func(trace.Trace) bool) error {
+func (h *herder) Tap(ctx context.Context, name string, q live.TapQuery, opened func(), fn func(trace.Trace) bool) error {
 	h.ask("tap %s %+v", name, q)
 	if h.err != nil {
 		return h.err

@@ -12,25 +12,26 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/topicadmin"
 )
 
-func getActivity(_ context.Context, h Herder, r *http.Request) (any, error) {
-	return h.Activity(r.PathValue("name")), nil
+func getActivity(_ context.Context, h *Herder, r *http.Request) (any, error) {
+	return h.Statuses.Activity(r.PathValue("name")), nil
 }
 
-func (s *Server) getPipeline(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func (s *Server) getPipeline(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	name := r.PathValue("name")
-	out, err := h.Pipeline(name)
-	peers := h.Peers()
+	out, err := h.Statuses.Pipeline(name)
+	peers := h.Worker.Peers()
 	if err != nil || len(peers) == 0 {
 		return out, err
 	}
-	others := gather[worker.StageActivity](ctx, s, h, peers, "connectors/"+url.PathEscape(name)+"/activity")
+	others := gather[status.StageActivity](ctx, s, h, peers, "connectors/"+url.PathEscape(name)+"/activity")
 	for _, a := range others {
 		out.Activity.Add(a)
 	}
-	if st, err := h.Status(name); err == nil {
+	if st, err := h.Statuses.Status(name); err == nil {
 		out.Activity.Missing = missing(h, st.Tasks, others)
 	}
 	return out, nil
@@ -49,14 +50,14 @@ func number(r *http.Request, name string, otherwise int64) (int64, error) {
 	return n, nil
 }
 
-func getAllTopics(ctx context.Context, h Herder, _ *http.Request) (any, error) {
-	out, err := h.AllTopics(ctx)
+func getAllTopics(ctx context.Context, h *Herder, _ *http.Request) (any, error) {
+	out, err := h.Topics.AllTopics(ctx)
 	visible := callerOf(ctx).topics(h, read)
-	return slices.DeleteFunc(out, func(t worker.TopicInfo) bool { return !visible(t.Name) }), err
+	return slices.DeleteFunc(out, func(t topicadmin.TopicInfo) bool { return !visible(t.Name) }), err
 }
 
 // getRecords returns records of a topic.
-func getRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func getRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	params := r.URL.Query()
 	q := browse.Query{Key: params.Get("key"), Contains: params.Get("contains")}
 	limit, err := number(r, "limit", browse.DefaultRecords)
@@ -81,11 +82,11 @@ func getRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	if q.DeadLettersOf, err = callerOf(ctx).checkRecords(h, r.PathValue("topic")); err != nil {
 		return nil, err
 	}
-	return h.Records(ctx, r.PathValue("topic"), q)
+	return h.Topics.Records(ctx, r.PathValue("topic"), q)
 }
 
 // postRecords writes records to a topic.
-func postRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func postRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	var body browse.NewRecords
 	if err := decodeObject(r.Body, &body); err != nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + " (the form is {\"records\": [{\"key\": …, \"value\": …}]})"}
@@ -93,15 +94,15 @@ func postRecords(ctx context.Context, h Herder, r *http.Request) (any, error) {
 	if err := callerOf(ctx).checkTopic(h, change, r.PathValue("topic")); err != nil {
 		return nil, err
 	}
-	return &reply{status: http.StatusNoContent}, h.Write(ctx, r.PathValue("topic"), body)
+	return &reply{status: http.StatusNoContent}, h.Topics.Write(ctx, r.PathValue("topic"), body)
 }
 
-func deleteTopic(ctx context.Context, h Herder, r *http.Request) (any, error) {
+func deleteTopic(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	if err := callerOf(ctx).check(change, allConnectors); err != nil { // only topics without a connector can be deleted
 		return nil, err
 	}
-	if err := h.Sync(ctx); err != nil { // the leader may just have created or deleted a connector
+	if err := h.Catalog.Sync(ctx); err != nil { // the leader may just have created or deleted a connector
 		return nil, err
 	}
-	return &reply{status: http.StatusNoContent}, h.DeleteTopic(ctx, r.PathValue("topic"))
+	return &reply{status: http.StatusNoContent}, h.Topics.DeleteTopic(ctx, r.PathValue("topic"))
 }

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
-func (h *herder) Overview(since int64) worker.Overview {
+func (h *herder) Overview(since int64) status.Overview {
 	h.ask("overview since %d", since)
-	return worker.Overview{Next: 7}
+	return status.Overview{Next: 7}
 }
 
 func TestOverview(t *testing.T) {
@@ -41,9 +41,9 @@ func TestPageFollowsTheRulesOfTheListener(t *testing.T) {
 	}
 }
 
-func (h *herder) Pipeline(name string) (worker.Pipeline, error) {
+func (h *herder) Pipeline(name string) (status.Pipeline, error) {
 	h.ask("pipeline %s", name)
-	return worker.Pipeline{}, h.err
+	return status.Pipeline{}, h.err
 }
 
 func TestPipeline(t *testing.T) {

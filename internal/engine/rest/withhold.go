@@ -8,7 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 )
 
 // This file removes what may be content of records from the responses for users without the right "records".
@@ -17,7 +17,7 @@ import (
 func (c *caller) seesRecords(connector string) bool { return c.roles.allow(c.user, records, connector) }
 
 // status returns the status of a connector as the caller may see it.
-func (c *caller) status(st worker.Status) worker.Status {
+func (c *caller) status(st status.Status) status.Status {
 	if !c.seesRecords(st.Name) {
 		st.Tasks, st.Connector.Warnings = slices.Clone(st.Tasks), withoutReasons(st.Connector.Warnings)
 		for i := range st.Tasks {
@@ -28,7 +28,7 @@ func (c *caller) status(st worker.Status) worker.Status {
 }
 
 // taskStatus returns the status of a task as the caller may see it.
-func (c *caller) taskStatus(connector string, t worker.TaskStatus) worker.TaskStatus {
+func (c *caller) taskStatus(connector string, t status.TaskStatus) status.TaskStatus {
 	if !c.seesRecords(connector) {
 		t.Trace, t.Warnings = runtime.WithoutReason(t.Trace), withoutReasons(t.Warnings)
 	}
@@ -44,7 +44,7 @@ func withoutReasons(all []connect.Warning) []connect.Warning {
 }
 
 // summary returns the summary of a connector as the caller may see it.
-func (c *caller) summary(h Herder, s worker.Summary) worker.Summary {
+func (c *caller) summary(h *Herder, s status.Summary) status.Summary {
 	if c.seesRecords(s.Name) {
 		return s
 	}
@@ -53,9 +53,9 @@ func (c *caller) summary(h Herder, s worker.Summary) worker.Summary {
 		s.Warnings[i] = runtime.WithoutReason(s.Warnings[i])
 	}
 	if s.Error != "" { // it is a trace, or just the reason why a record has failed
-		st, _ := h.Status(s.Name) // it may have been deleted meanwhile
+		st, _ := h.Statuses.Status(s.Name) // it may have been deleted meanwhile
 		if s.Advice != nil {
-			s.Advice = worker.Advise(runtime.ToleranceExceeded + ": " + runtime.ReasonWithheld)
+			s.Advice = status.Advise(runtime.ToleranceExceeded + ": " + runtime.ReasonWithheld)
 		}
 		s.Error = cmp.Or(c.status(st).Failure(), "A record has failed: "+runtime.ReasonWithheld)
 	}

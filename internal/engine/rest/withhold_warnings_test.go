@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestReasonsInWarningsOfAConnectorAreWithheld(t *testing.T) {
 	roles, err := ParseRoles("ann read *\n")
 	testkit.Must(t, err)
-	st := worker.Status{Name: "c", Connector: worker.ConnectorStatus{Warnings: []connect.Warning{{Message: "It had failed: put: duplicate key 7"}}}}
+	st := status.Status{Name: "c", Connector: status.ConnectorStatus{Warnings: []connect.Warning{{Message: "It had failed: put: duplicate key 7"}}}}
 	got := (&caller{user: "ann", roles: roles}).status(st)
 	if text := got.Connector.Warnings[0].Message; strings.Contains(text, "duplicate") || !strings.Contains(st.Connector.Warnings[0].Message, "duplicate") {
 		t.Errorf("a reader sees %q, and others see %q", text, st.Connector.Warnings[0].Message)

@@ -34,14 +34,12 @@ type connector struct {
 	// overwritten are tasks that run here and whose status other workers have written since, by number, with the generations
 	// of these workers.
 	overwritten map[int]int
-	// stateReaders are the tasks whose state can be queried, by number.
-	stateReaders map[int]StateReader
-	// signallers are the tasks that can receive signals, by number.
-	signallers map[int]Signaller
-	taps       *trace.Taps
-	memory     runtime.Memory // of the tasks
-	pokes      chan struct{}
-	ends       chan taskEnd
+	// runners are those of the tasks, for requests to them.
+	runners map[int]any
+	taps    *trace.Taps
+	memory  runtime.Memory // of the tasks
+	pokes   chan struct{}
+	ends    chan taskEnd
 	// removed is closed, and replaced, when the connector has been deleted and all of its tasks
 	// have stopped.
 	removed chan struct{}
@@ -63,7 +61,7 @@ type connector struct {
 func newConnector(w *Worker, name string) *connector {
 	c := &connector{
 		w: w, name: name, log: w.log.With("connector", name), pokes: make(chan struct{}, 1), ends: make(chan taskEnd, 16), removed: make(chan struct{}),
-		taps: &trace.Taps{}, live: map[int]bool{}, tasks: map[int]*task{}, fenced: map[int]time.Time{}, instance: instance{replanned: make(chan struct{}, 1), failures: make(chan error, 1)},
+		taps: &trace.Taps{}, live: map[int]bool{}, runners: map[int]any{}, tasks: map[int]*task{}, fenced: map[int]time.Time{}, instance: instance{replanned: make(chan struct{}, 1), failures: make(chan error, 1)},
 	}
 	c.warnings.Warnings = connect.NewWarnings(c.log)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -71,12 +69,7 @@ func newConnector(w *Worker, name string) *connector {
 }
 
 // poke wakes the goroutine; it never blocks.
-func (c *connector) poke() {
-	select {
-	case c.pokes <- struct{}{}:
-	default:
-	}
-}
+func (c *connector) poke() { notify(c.pokes) }
 
 // run reconciles the connector with the config topic until it is deleted or the worker stops.
 func (c *connector) run() {
@@ -230,9 +223,9 @@ func (c *connector) report(err error) {
 
 // hidden returns the secrets of the connector's current configuration, and of the one that its tasks have.
 func (c *connector) hidden() secrets.Redactor {
-	out := c.w.masker.Redactor(c.config, c.resolved)
+	out := c.w.catalog.Masker().Redactor(c.config, c.resolved)
 	if !maps.Equal(c.resolved, c.set.resolved) {
-		out = out.With(c.w.masker.Redactor(c.set.config, c.set.resolved))
+		out = out.With(c.w.catalog.Masker().Redactor(c.set.config, c.set.resolved))
 	}
 	return out
 }

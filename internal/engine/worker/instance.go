@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/catalog"
+	"github.com/connectd/connectd/internal/engine/offsets"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
@@ -84,13 +87,8 @@ func (c *connector) start(s topics.ConnectorState) error {
 	c.plugin = instance
 	return instance.Start(c.ctx, connect.ConnectorContext{
 		Name: c.name, Config: cfg, Log: connect.RedactingLogger(c.log, c.hidden().Hide), Kafka: c.w.o.Settings.Common,
-		Warnings: c.warnings.forInstance(c.log, c.hidden().Hide),
-		Reconfigure: func() {
-			select {
-			case c.replanned <- struct{}{}:
-			default:
-			}
-		},
+		Warnings:    c.warnings.forInstance(c.log, c.hidden().Hide),
+		Reconfigure: func() { notify(c.replanned) },
 		Fail: func(err error) {
 			select {
 			case c.failures <- err:
@@ -103,7 +101,7 @@ func (c *connector) start(s topics.ConnectorState) error {
 // checkSettings collects the settings that have no effect, and returns an error for placeholders
 // that can no longer be resolved.
 func (c *connector) checkSettings(config map[string]string) error {
-	infos, err := c.w.validated(config)
+	infos, err := c.w.validator.Validate(config)
 	if err != nil {
 		return nil //nolint:nilerr // creating the connector returns a more specific error
 	}
@@ -147,7 +145,7 @@ func (c *connector) plan(s topics.ConnectorState) error {
 			s, _ = c.w.config.Connector(c.name)
 		}
 	}
-	if s.Fenced || c.w.typeOf(c.config["connector.class"]) != typeSource {
+	if s.Fenced || c.w.catalog.Type(c.config) != catalog.Source {
 		return nil
 	}
 	return c.fence(s)
@@ -156,7 +154,7 @@ func (c *connector) plan(s topics.ConnectorState) error {
 // taskConfigs returns the configurations of at most tasks.max tasks, in the form in which they are stored.
 func (c *connector) taskConfigs() ([]map[string]string, error) {
 	kind := connect.KindSource
-	if c.w.typeOf(c.config["connector.class"]) == typeSink {
+	if c.w.catalog.Type(c.config) == catalog.Sink {
 		kind = connect.KindSink
 	}
 	framework, errs := runtime.ConnectorKeys(kind).Parse(c.resolved)
@@ -218,7 +216,7 @@ func equalTasks(a, b []map[string]string) bool {
 // number of transactional ids in use, which is 0 for at-least-once delivery.
 func (c *connector) fence(s topics.ConnectorState) error {
 	if s.FencingCount > 0 {
-		if err := c.w.fenceTasks(c.ctx, c.name, s); err != nil {
+		if err := offsets.FenceTasks(c.ctx, c.w.o.Cluster, c.w.o.Group, c.name, s.FencingCount); err != nil {
 			return err
 		}
 	}
@@ -253,4 +251,16 @@ func (c *connector) stopInstance() {
 	}
 	c.plugin = nil
 	c.warnings.plugin.Store(nil)
+}
+
+// taskClass returns the class name of a connector's tasks in Kafka Connect, so that it could run the
+// stored task configurations.
+func (w *Worker) taskClass(connector string) string {
+	if _, info := validate.FindConnector(w.o.Plugins, connector); info != nil {
+		connector = info.Class
+	}
+	if strings.HasPrefix(connector, "org.apache.kafka.connect.") {
+		connector = strings.TrimSuffix(connector, "Connector")
+	}
+	return connector + "Task"
 }

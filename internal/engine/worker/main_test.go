@@ -4,7 +4,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -20,12 +19,11 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
-	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -221,25 +219,6 @@ func (w *world) newTask(o runtime.TaskOptions) (TaskRunner, error) {
 	return t, nil
 }
 
-func (w *world) plugins() *connect.Plugins {
-	keys := connect.Define(
-		connect.StringKey("file", "", "A file.").Require(),
-		connect.PasswordKey("pass", "A secret."),
-	)
-	connector := func() connect.Connector { return &fakeConnector{w: w} }
-	return &connect.Plugins{
-		Converters: format.Plugins(),
-		Sources: []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "test.FakeSourceConnector", Version: "7", Config: keys}, New: connector,
-			CheckOffset: func(p connect.Position) error {
-				if v, ok := p.Offset.Get("position"); ok && v.Int() < 0 {
-					return errors.New("the position is negative")
-				}
-				return nil
-			}}},
-		Sinks: []connect.SinkPlugin{{PluginInfo: connect.PluginInfo{Class: "test.FakeSinkConnector", Version: "7", Config: keys}, New: connector}},
-	}
-}
-
 // setting is the environment of the workers of a test, which share a broker and topics.
 type setting struct {
 	cluster *kafka.Cluster
@@ -272,7 +251,7 @@ func newSetting(t *testing.T) *setting {
 }
 
 // start starts a worker that is stopped at the end of the test.
-func (s *setting) start(t *testing.T) *Worker {
+func (s *setting) start(t *testing.T) *Herder {
 	t.Helper()
 	w, err := Start(testkit.Deadline(t), s.o)
 	testkit.Must(t, err)
@@ -280,18 +259,9 @@ func (s *setting) start(t *testing.T) *Worker {
 	return w
 }
 
-// source returns a configuration of the fake source with additional settings, given as keys and values.
-func source(pairs ...string) map[string]string {
-	out := map[string]string{"connector.class": "FakeSource", "file": "f", "restart.backoff.ms": "1"}
-	for i := 0; i < len(pairs); i += 2 {
-		out[pairs[i]] = pairs[i+1]
-	}
-	return out
-}
-
 // states summarizes the status: the state of the connector, followed by those of its tasks.
-func states(w *Worker, name string) string {
-	s, err := w.Status(name)
+func states(w *Herder, name string) string {
+	s, err := w.Statuses.Status(name)
 	if err != nil {
 		return err.Error()
 	}
@@ -302,7 +272,7 @@ func states(w *Worker, name string) string {
 	return out
 }
 
-func eventuallyStates(t testing.TB, w *Worker, name, want string) {
+func eventuallyStates(t testing.TB, w *Herder, name, want string) {
 	t.Helper()
 	testkit.Succeeds(t, name+" is "+want, func() error {
 		if got := states(w, name); got != want {
@@ -312,17 +282,11 @@ func eventuallyStates(t testing.TB, w *Worker, name, want string) {
 	})
 }
 
-// status returns the HTTP status of an error; 0 for nil, -1 if it has none.
-func status(err error) int {
-	var p *problem.Error
-	if errors.As(err, &p) {
-		return p.Status
-	}
-	if err != nil {
-		return -1
-	}
-	return 0
-}
-
 // testConverters are the worker's converter settings in tests.
 var testConverters = map[string]string{"key.converter": "StringConverter", "value.converter": "StringConverter"}
+
+func (w *world) plugins() *connect.Plugins {
+	return catalogtest.Plugins(func() connect.Connector { return &fakeConnector{w: w} })
+}
+
+var source, code = catalogtest.Source, catalogtest.Code

@@ -61,7 +61,7 @@ func TestWorkersShareTheTasks(t *testing.T) {
 		testkit.Succeeds(t, fmt.Sprintf("the workers run %v", want), func() error {
 			got := map[string]int{}
 			for _, name := range []string{"a", "b"} {
-				st, err := two.Status(name)
+				st, err := two.Statuses.Status(name)
 				if err != nil {
 					return err
 				}
@@ -81,10 +81,10 @@ func TestWorkersShareTheTasks(t *testing.T) {
 	}
 	create(t, one, "c", source("tasks.max", "4"))
 	eventuallyStates(t, two, "c", "RUNNING 0:RUNNING 1:RUNNING 2:RUNNING 3:RUNNING")
-	testkit.Must(t, one.Delete(testkit.Deadline(t), "c"))
+	testkit.Must(t, one.Connectors.Delete(testkit.Deadline(t), "c"))
 	testkit.Must(t, one.Stop(testkit.Deadline(t)))
 	shared(map[string]int{"two:8083 RUNNING": 4})
-	_, _, err := two.Put(testkit.Deadline(t), "a", source("changed", "yes"))
+	_, _, err := two.Connectors.Put(testkit.Deadline(t), "a", source("changed", "yes"))
 	testkit.Must(t, err)
 	eventuallyStates(t, two, "a", "RUNNING 0:RUNNING")
 	testkit.Eventually(t, "only the tasks of two runs", func() bool { return slices.Equal(s.world.live(), []string{"a-0", "b-0"}) })
@@ -103,7 +103,7 @@ func TestTaskStopsWhileItsWorkerAssignsTasks(t *testing.T) {
 		<-stops
 		return nil
 	}
-	member := func(instance string) *Worker {
+	member := func(instance string) *Herder {
 		m := s.as(instance)
 		m.o.Membership.Session = 30 * time.Second // a worker may be late for the rebalance
 		return m.start(t)
@@ -137,7 +137,7 @@ func TestTaskStopsWhileItsWorkerAssignsTasks(t *testing.T) {
 	join()
 
 	testkit.Succeeds(t, "each worker runs a task", func() error {
-		st, err := leader.Status("a")
+		st, err := leader.Statuses.Status("a")
 		if err != nil {
 			return err
 		}
@@ -210,7 +210,7 @@ func TestConnectorsThatNeedALabel(t *testing.T) {
 		t.Helper()
 		eventuallyStates(t, one, "c", "RUNNING 0:UNASSIGNED 1:UNASSIGNED")
 		testkit.Eventually(t, "the status has the reason", func() bool {
-			st, err := one.TaskStatus("c", 1)
+			st, err := one.Statuses.TaskStatus("c", 1)
 			return err == nil && strings.Contains(st.Trace, `has the label "disk"`)
 		})
 	}
@@ -218,7 +218,7 @@ func TestConnectorsThatNeedALabel(t *testing.T) {
 	two, err := Start(testkit.Deadline(t), disk.o)
 	testkit.Must(t, err)
 	eventuallyStates(t, one, "c", "RUNNING 0:RUNNING 1:RUNNING")
-	if st, _ := one.Status("c"); st.Tasks[0].WorkerID != "disk:8083" || st.Tasks[1].WorkerID != "disk:8083" {
+	if st, _ := one.Statuses.Status("c"); st.Tasks[0].WorkerID != "disk:8083" || st.Tasks[1].WorkerID != "disk:8083" {
 		t.Errorf("the status is %+v", st)
 	}
 	testkit.Must(t, two.Stop(testkit.Deadline(t)))

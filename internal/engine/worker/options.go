@@ -11,6 +11,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/kafka"
@@ -30,15 +31,6 @@ type Metrics interface {
 	Find(connector string, task int) *metrics.Task
 	Keep(connector string, here func(task int) bool)
 	Remove(connector string)
-}
-
-// Offsets are the operations on the offsets topic that the worker needs.
-type Offsets interface {
-	Topic() string
-	Load(ctx context.Context, connector string) ([]connect.Position, error)
-	Records(connector string, ps []connect.Position) ([]topics.OffsetRecord, error)
-	Write(ctx context.Context, transactionalID, connector string, ps []connect.Position, also func(context.Context, *kafka.Producer) error) error
-	Aborted(ctx context.Context, connector string, partitions []connect.Value) ([]connect.Position, error)
 }
 
 // Statuses are the operations on the status topic that the worker needs; *topics.Status implements it.
@@ -88,7 +80,7 @@ type Options struct {
 	Override     validate.OverridePolicy
 	Metrics      Metrics
 	// History is the recent activity for GET /connectd/v1/connectors; nil for none.
-	History    History
+	History    status.History
 	Membership Membership
 	// SessionKeys are the keys that the worker writes while it is the leader.
 	SessionKeys topics.SessionKeyOptions

@@ -22,7 +22,7 @@ func TestTopicsOfAnOriginOutliveItsConnectors(t *testing.T) {
 		s.world.set(func() { runs := s.world.runs[name+"-0"]; o = runs[len(runs)-1].o })
 		found = o.EarlierTopics()
 		o.OnTopic(topic)
-		testkit.Must(t, w.Delete(testkit.Deadline(t), name))
+		testkit.Must(t, w.Connectors.Delete(testkit.Deadline(t), name))
 		testkit.Eventually(t, "the task has ended", func() bool { return len(s.world.live()) == 0 })
 		return found
 	}

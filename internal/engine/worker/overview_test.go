@@ -10,6 +10,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/transforms"
 )
@@ -32,7 +33,7 @@ func TestOverview(t *testing.T) {
 	}))
 	history.Sample()
 
-	o := w.Overview(0)
+	o := w.Statuses.Overview(0)
 	if o.Next != 1 || o.IntervalMs != 5000 || len(o.Connectors) != 2 {
 		t.Fatalf("the overview is %+v", o)
 	}
@@ -59,21 +60,21 @@ func TestPipeline(t *testing.T) {
 	task.PutNanos.Add(3_456_789)
 	task.AddCalls("f", metrics.Calls{Records: 5, Failures: 1, Timed: 2, Nanos: 7_000})
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	p, err := w.Pipeline("c")
+	p, err := w.Statuses.Pipeline("c")
 	testkit.Must(t, err)
 	if p.Activity.Puts != 2 || p.Activity.PutMs != 3.456 {
 		t.Errorf("the activity is %+v", p.Activity)
 	}
-	if got := p.Activity.Transforms["f"]; got != (TransformActivity{Records: 5, Failures: 1, Timed: 2, TimedMs: 0.007}) {
+	if got := p.Activity.Transforms["f"]; got != (status.TransformActivity{Records: 5, Failures: 1, Timed: 2, TimedMs: 0.007}) {
 		t.Errorf("the activity of the transform is %+v", got)
 	}
-	p.Activity = StageActivity{}
-	want := Pipeline{From: "FakeSource f", To: "topic out", Topics: []string{}, DeadLetterQueue: "dead",
-		Steps: []Step{{Name: "f", Type: "Filter", Text: "keep records where value.x != '${env:X}'"}}}
+	p.Activity = status.StageActivity{}
+	want := status.Pipeline{From: "FakeSource f", To: "topic out", Topics: []string{}, DeadLetterQueue: "dead",
+		Steps: []status.Step{{Name: "f", Type: "Filter", Text: "keep records where value.x != '${env:X}'"}}}
 	if !reflect.DeepEqual(p, want) {
 		t.Errorf("the pipeline is %+v", p)
 	}
-	if _, err := w.Pipeline("nobody"); status(err) != 404 {
+	if _, err := w.Statuses.Pipeline("nobody"); code(err) != 404 {
 		t.Errorf("unknown connector: %v", err)
 	}
 }

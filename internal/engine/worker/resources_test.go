@@ -62,14 +62,14 @@ func TestEveryChangeRefusesAResourceOfAnotherConnector(t *testing.T) {
 	create(t, w, "down", source("file", "down1/x"))
 	create(t, w, "second", source("file", "b/x"))
 	for file, user := range map[string]string{"a/x": "first", "A/x": "first", "down1/x": "down"} {
-		infos, err := w.Validate(ctx, "FakeSource", source("name", "new", "file", file))
+		infos, err := w.Connectors.Validate(ctx, "FakeSource", source("name", "new", "file", file))
 		testkit.Must(t, err)
-		_, created := w.Create(ctx, "new", source("file", file), topics.Stopped)
-		_, sink := w.Create(ctx, "new", source("connector.class", "FakeSink", "topics", "t", "file", file), "")
-		_, _, put := w.Put(ctx, "second", source("file", file))
-		_, patched := w.Patch(ctx, "second", map[string]*string{"file": &file})
+		_, created := w.Connectors.Create(ctx, "new", source("file", file), topics.Stopped)
+		_, sink := w.Connectors.Create(ctx, "new", source("connector.class", "FakeSink", "topics", "t", "file", file), "")
+		_, _, put := w.Connectors.Put(ctx, "second", source("file", file))
+		_, patched := w.Connectors.Patch(ctx, "second", map[string]*string{"file": &file})
 		for what, err := range map[string]error{"validate": infos.Refusal(), "create": created, "sink": sink, "put": put, "patch": patched} {
-			if status(err) != 400 || !strings.Contains(err.Error(), "Connector "+user+" uses the disk x") || !strings.Contains(err.Error(), `"file"`) {
+			if code(err) != 400 || !strings.Contains(err.Error(), "Connector "+user+" uses the disk x") || !strings.Contains(err.Error(), `"file"`) {
 				t.Errorf("%s with %s: %v", what, file, err)
 			}
 		}
@@ -82,10 +82,10 @@ func TestOnlyOneOfConcurrentConnectorsGetsAResource(t *testing.T) {
 	w := s.start(t)
 	var wg sync.WaitGroup
 	for i := range 8 {
-		wg.Go(func() { _, _ = w.Create(testkit.Deadline(t), fmt.Sprint("c", i), source("file", "a/x"), "") })
+		wg.Go(func() { _, _ = w.Connectors.Create(testkit.Deadline(t), fmt.Sprint("c", i), source("file", "a/x"), "") })
 	}
 	wg.Wait()
-	if names := w.Names(); len(names) != 1 {
+	if names := w.Catalog.Names(); len(names) != 1 {
 		t.Errorf("the connectors are %v", names)
 	}
 }
@@ -99,9 +99,9 @@ func TestStoredConnectorsThatShareAResourceGetAWarning(t *testing.T) {
 		return strings.Contains(fmt.Sprint(w.connectorWarnings("first")), "Connector second uses")
 	}
 	testkit.Eventually(t, "there is a warning", warned)
-	_, _, err := w.Put(ctx, "second", source("file", "A/x", "tasks.max", "2"))
+	_, _, err := w.Connectors.Put(ctx, "second", source("file", "A/x", "tasks.max", "2"))
 	testkit.Must(t, err)
-	_, _, err = w.Put(ctx, "second", source("file", "A/y"))
+	_, _, err = w.Connectors.Put(ctx, "second", source("file", "A/y"))
 	testkit.Must(t, err)
 	testkit.Eventually(t, "the warning is gone", func() bool { return !warned() })
 }
@@ -111,10 +111,10 @@ func TestLeftoversAreRememberedUntilTheyAreGone(t *testing.T) {
 	w, ctx := s.start(t), testkit.Deadline(t)
 	for _, name := range []string{"adopted", "dismissed", "dropped", "removed"} {
 		create(t, w, name, source("file", "a/"+name))
-		testkit.Must(t, w.Delete(ctx, name))
+		testkit.Must(t, w.Connectors.Delete(ctx, name))
 	}
 	create(t, w, "unreachable", source("file", "down/x", "pass", "open sesame"))
-	testkit.Must(t, w.Delete(ctx, "unreachable"))
+	testkit.Must(t, w.Connectors.Delete(ctx, "unreachable"))
 	warned := func(want string) {
 		t.Helper()
 		testkit.Succeeds(t, "the warnings are about "+want, func() error {
@@ -133,11 +133,11 @@ func TestLeftoversAreRememberedUntilTheyAreGone(t *testing.T) {
 	warned("adopted dismissed dropped removed unreachable")
 
 	d.gone.Store("a/removed", true)
-	d.ahead.Store(int64(2 * settling))
+	d.ahead.Store(int64(2 * time.Minute)) // no task can still use them
 	create(t, w, "heir", source("file", "A/adopted"))
-	testkit.Must(t, w.DismissLeftovers(ctx, "dismissed"))
+	testkit.Must(t, w.Resources.DismissLeftovers(ctx, "dismissed"))
 	for name, dropped := range map[string]int{"dropped": 1, "unreachable": 0} {
-		if done, err := w.DropLeftovers(ctx, name); err != nil || len(done.Dropped) != dropped || len(done.Left) != 1-dropped {
+		if done, err := w.Resources.DropLeftovers(ctx, name); err != nil || len(done.Dropped) != dropped || len(done.Left) != 1-dropped {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}
 	}
@@ -148,24 +148,24 @@ func TestLeftoversAreRememberedUntilTheyAreGone(t *testing.T) {
 func TestDroppingResetsOnlyOffsetsThatNeedTheResource(t *testing.T) {
 	s, d := withResources(t)
 	w, ctx := s.start(t), testkit.Deadline(t)
-	_, err := w.Create(ctx, "c", source("file", "a/1"), "", at(t, `{"p":1}`, `{"position":5}`))
+	_, err := w.Connectors.Create(ctx, "c", source("file", "a/1"), "", at(t, `{"p":1}`, `{"position":5}`))
 	testkit.Must(t, err)
 	drop := func(file string, offsets int) {
 		t.Helper()
-		_, err := w.DropLeftovers(ctx, "c")
+		_, err := w.Resources.DropLeftovers(ctx, "c")
 		testkit.Must(t, err)
 		stored, err := w.offsets.Load(ctx, "c")
 		if _, gone := d.gone.Load(file); !gone || err != nil || len(stored) != offsets {
 			t.Fatalf("%s is gone: %t; the offsets are %v, %v", file, gone, stored, err)
 		}
 	}
-	_, _, err = w.Put(ctx, "c", source("file", "a/2"))
+	_, _, err = w.Connectors.Put(ctx, "c", source("file", "a/2"))
 	testkit.Must(t, err)
 	drop("a/1", 1) // left by a change
-	testkit.Must(t, w.Delete(ctx, "c"))
+	testkit.Must(t, w.Connectors.Delete(ctx, "c"))
 	create(t, w, "c", source("file", "a/3"))
 	drop("a/2", 1) // the offsets belong to the new connector
-	testkit.Must(t, w.Delete(ctx, "c"))
+	testkit.Must(t, w.Connectors.Delete(ctx, "c"))
 	drop("a/3", 0)
 }
 
@@ -174,8 +174,8 @@ func TestResourceThatAnUnreachableConnectorMayUseIsNotDropped(t *testing.T) {
 	w, ctx := s.start(t), testkit.Deadline(t)
 	create(t, w, "old", source("file", "a/x"))
 	create(t, w, "new", source("file", "down/x"))
-	testkit.Must(t, w.Delete(ctx, "old"))
-	if done, err := w.DropLeftovers(ctx, "old"); err != nil || len(done.Left) != 1 || !strings.Contains(done.Left[0].Obstacle, "connector new") {
+	testkit.Must(t, w.Connectors.Delete(ctx, "old"))
+	if done, err := w.Resources.DropLeftovers(ctx, "old"); err != nil || len(done.Left) != 1 || !strings.Contains(done.Left[0].Obstacle, "connector new") {
 		t.Errorf("got %+v, %v", done, err)
 	}
 }

@@ -3,10 +3,12 @@
 package worker
 
 import (
+	"context"
 	"strconv"
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
@@ -118,4 +120,45 @@ func (c *connector) relaunch(t *task) {
 	fresh := &task{id: t.id, config: t.config, version: t.version, again: true}
 	c.tasks[t.id] = fresh
 	c.launch(fresh)
+}
+
+// RestartTask restarts one task.
+func (w *Worker) RestartTask(_ context.Context, name string, task int) error {
+	s, exists := w.config.Connector(name)
+	if !exists {
+		return problem.NotFound("Unknown connector: %s", name)
+	}
+	if task < 0 || task >= len(s.Tasks) {
+		return problem.NotFound("Unknown task: %s-%d", name, task)
+	}
+	w.wakeTask(name, task)
+	return nil
+}
+
+// wakeTask asks the connector's goroutine to restart a task.
+func (w *Worker) wakeTask(name string, task int) {
+	w.mu.Lock()
+	if c := w.connectors[name]; c != nil {
+		c.taskRestarts = append(c.taskRestarts, task)
+	}
+	w.mu.Unlock()
+	w.wake(name, nil)
+}
+
+// takeTaskRestarts returns and removes the pending requests to restart single tasks.
+func (w *Worker) takeTaskRestarts(c *connector) []int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ids := c.taskRestarts
+	c.taskRestarts = nil
+	return ids
+}
+
+// takeRestarts returns and removes the pending restart requests.
+func (w *Worker) takeRestarts(c *connector) []topics.Restart {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	rs := c.restarts
+	c.restarts = nil
+	return rs
 }

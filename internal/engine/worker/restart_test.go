@@ -78,7 +78,7 @@ func TestFailedTasksAreRestarted(t *testing.T) {
 	create(t, w, "c", source())
 	testkit.Eventually(t, "the fourth run succeeds", func() bool { return s.world.runsOf("c-0") == 4 && slices.Equal(s.world.live(), []string{"c-0"}) })
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	if st, _ := w.Status("c"); st.Tasks[0].Trace != "" || st.Tasks[0].NextRestart != 0 {
+	if st, _ := w.Statuses.Status("c"); st.Tasks[0].Trace != "" || st.Tasks[0].NextRestart != 0 {
 		t.Errorf("the status of the running task is %+v", st.Tasks[0])
 	}
 }
@@ -113,10 +113,10 @@ func TestFailuresWithoutAutomaticRestart(t *testing.T) {
 			w := s.start(t)
 			create(t, w, "c", source(c.config...))
 			testkit.Eventually(t, "the task stays FAILED", func() bool {
-				st, err := w.Status("c")
+				st, err := w.Statuses.Status("c")
 				return err == nil && s.world.runsOf("c-0") == c.runs && len(st.Tasks) == 1 && st.Tasks[0].State == "FAILED" && st.Tasks[0].NextRestart == 0
 			})
-			if st, _ := w.Status("c"); !strings.Contains(st.Tasks[0].Trace, c.err.Error()) || st.Connector.State != "RUNNING" {
+			if st, _ := w.Statuses.Status("c"); !strings.Contains(st.Tasks[0].Trace, c.err.Error()) || st.Connector.State != "RUNNING" {
 				t.Errorf("the status is %+v", st)
 			}
 			s.world.set(func() { s.world.run = nil })
@@ -144,7 +144,7 @@ func TestSlowFailuresAreCounted(t *testing.T) {
 			create(t, w, "c", source(runtime.RestartMaxAttempts, "2"))
 			if c.waits {
 				testkit.Eventually(t, "the task stays FAILED after two restarts", func() bool {
-					st, err := w.Status("c")
+					st, err := w.Statuses.Status("c")
 					return err == nil && s.world.runsOf("c-0") == 3 && st.Tasks[0].State == "FAILED" && st.Tasks[0].NextRestart == 0
 				})
 				return
@@ -162,7 +162,7 @@ func TestStatusHasTheNextRestart(t *testing.T) {
 	w := s.start(t)
 	create(t, w, "c", source(runtime.RestartBackoff, "60000"))
 	eventuallyStates(t, w, "c", "RUNNING 0:FAILED")
-	if st, _ := w.Status("c"); st.Tasks[0].Restarts != 1 || st.Tasks[0].NextRestart != now.Add(time.Minute).UnixMilli() {
+	if st, _ := w.Statuses.Status("c"); st.Tasks[0].Restarts != 1 || st.Tasks[0].NextRestart != now.Add(time.Minute).UnixMilli() {
 		t.Errorf("the status is %+v", st.Tasks[0])
 	}
 }
@@ -195,11 +195,11 @@ func TestFailedConnectorIsReportedAndCanBeFixed(t *testing.T) {
 	w := s.start(t)
 	create(t, w, "c", source(runtime.RestartMaxAttempts, "0"))
 	eventuallyStates(t, w, "c", "FAILED")
-	if st, _ := w.Status("c"); !strings.Contains(st.Connector.Trace, "no such server") {
+	if st, _ := w.Statuses.Status("c"); !strings.Contains(st.Connector.Trace, "no such server") {
 		t.Errorf("the trace is %q", st.Connector.Trace)
 	}
 	s.world.set(func() { s.world.start = nil })
-	_, _, err := w.Put(testkit.Deadline(t), "c", source("file", "other"))
+	_, _, err := w.Connectors.Put(testkit.Deadline(t), "c", source("file", "other"))
 	testkit.Must(t, err)
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
 }
@@ -211,12 +211,12 @@ func TestConnectorWithUnknownClassFails(t *testing.T) {
 	w := s.start(t)
 	testkit.Must(t, w.config.PutConnector(testkit.Deadline(t), "c", map[string]string{"name": "c", "connector.class": "com.example.FakeSorce"}, topics.Started))
 	eventuallyStates(t, w, "c", "FAILED")
-	st, err := w.Status("c")
+	st, err := w.Statuses.Status("c")
 	testkit.Must(t, err)
 	if !strings.Contains(st.Connector.Trace, "com.example.FakeSorce (did you mean FakeSource?)") || st.Connector.NextRestart == 0 {
 		t.Errorf("the status is %+v", st)
 	}
-	testkit.Must(t, w.Delete(testkit.Deadline(t), "c"))
+	testkit.Must(t, w.Connectors.Delete(testkit.Deadline(t), "c"))
 }
 
 // The status must not report tasks as RUNNING after the failure of their connector has stopped them.
@@ -228,7 +228,7 @@ func TestConnectorFailureStopsItsTasks(t *testing.T) {
 	s.world.instance("c").c.Fail(errors.New("the watcher broke"))
 	testkit.Eventually(t, "the connector is FAILED", func() bool { return strings.HasPrefix(states(w, "c"), "FAILED") })
 	testkit.Eventually(t, "the status of the task is correct", func() bool {
-		st, _ := w.Status("c")
+		st, _ := w.Statuses.Status("c")
 		return len(st.Tasks) == 1 && (st.Tasks[0].State == "RUNNING") == slices.Contains(s.world.live(), "c-0")
 	})
 }
@@ -261,7 +261,7 @@ func TestRestarts(t *testing.T) {
 			create(t, w, "c", source("tasks.max", "2", runtime.RestartMaxAttempts, "0"))
 			eventuallyStates(t, w, "c", "RUNNING 0:RUNNING 1:FAILED")
 			before := s.world.instance("c")
-			st, err := w.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: c.tasks, OnlyFailed: c.onlyFailed})
+			st, err := w.Connectors.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: c.tasks, OnlyFailed: c.onlyFailed})
 			testkit.Must(t, err)
 			got := st.Connector.State
 			for _, task := range st.Tasks {
@@ -305,11 +305,11 @@ func TestRestartOfUnknownConnectorsAndTasks(t *testing.T) {
 	w := s.start(t)
 	create(t, w, "c", source())
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	if _, err := w.Restart(testkit.Deadline(t), topics.Restart{Connector: "nobody"}); status(err) != 404 {
+	if _, err := w.Connectors.Restart(testkit.Deadline(t), topics.Restart{Connector: "nobody"}); code(err) != 404 {
 		t.Errorf("unknown connector: %v", err)
 	}
 	for _, task := range []int{-1, 1} {
-		if err := w.RestartTask(testkit.Deadline(t), "c", task); status(err) != 404 {
+		if err := w.RestartTask(testkit.Deadline(t), "c", task); code(err) != 404 {
 			t.Errorf("task %d: %v", task, err)
 		}
 	}
@@ -332,7 +332,7 @@ func TestPanicOfAConnectorIsAFailure(t *testing.T) {
 	eventuallyStates(t, w, "good", "RUNNING 0:RUNNING")
 	testkit.Eventually(t, "the connector is restarted again and again", func() bool { return starts.Load() > 5 })
 	testkit.Eventually(t, "the status has the panic", func() bool {
-		st, err := w.Status("bad")
+		st, err := w.Statuses.Status("bad")
 		return err == nil && st.Connector.State == "FAILED" && strings.Contains(st.Connector.Trace, "the plugin has a bug")
 	})
 	if got := states(w, "good"); got != "RUNNING 0:RUNNING" || s.world.runsOf("good-0") != 1 {

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
@@ -63,7 +62,7 @@ func TestSecretsAreNotInValidationResponses(t *testing.T) {
 	s, log := secretive(t)
 	w := s.start(t)
 	ctx := testkit.Deadline(t)
-	infos, err := w.Validate(ctx, "FakeSource", source("name", "n", "file", "${p:x}", "tasks.max", "${p:x}", "unknown", "${p:x}"))
+	infos, err := w.Connectors.Validate(ctx, "FakeSource", source("name", "n", "file", "${p:x}", "tasks.max", "${p:x}", "unknown", "${p:x}"))
 	testkit.Must(t, err)
 	hidden(t, "validate", infos)
 	if infos.ErrorCount != 1 || !strings.Contains(infos.Errors()[0], "${p:x}") {
@@ -75,8 +74,8 @@ func TestSecretsAreNotInValidationResponses(t *testing.T) {
 		"a wrong class":  source("connector.class", "${p:x}"),
 		"a known secret": source("connector.class", "", "pass", "my-s3cret"),
 	} {
-		_, err := w.Create(ctx, "n", config, "")
-		if status(err) != 400 {
+		_, err := w.Connectors.Create(ctx, "n", config, "")
+		if code(err) != 400 {
 			t.Errorf("%s: %v", where, err)
 			continue
 		}
@@ -105,7 +104,7 @@ func TestSecretsAreNotInTraces(t *testing.T) {
 	eventuallyStates(t, w, "c", "RUNNING 0:FAILED")
 	eventuallyStates(t, w, "bad", "FAILED")
 	for _, name := range []string{"c", "bad"} {
-		st, err := w.Status(name)
+		st, err := w.Statuses.Status(name)
 		testkit.Must(t, err)
 		hidden(t, "the status", st)
 		trace := st.Connector.Trace
@@ -128,10 +127,10 @@ func TestSecretsAreShownOnRequest(t *testing.T) {
 	s.o.ShowSecrets = true
 	w := s.start(t)
 	config := source("name", "c", "pass", "own-s3cret", "file", "http://me:url-s3cret@host", "more", "${p:x}")
-	info, err := w.Create(testkit.Deadline(t), "c", config, "")
+	info, err := w.Connectors.Create(testkit.Deadline(t), "c", config, "")
 	testkit.Must(t, err)
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	tasks, err := w.TaskConfigs("c")
+	tasks, err := w.Connectors.TaskConfigs("c")
 	testkit.Must(t, err)
 	for _, shown := range []map[string]string{info.Config, tasks[0].Config} {
 		for key, value := range config {
@@ -152,14 +151,14 @@ func TestResponsesContainNoSecrets(t *testing.T) {
 	ctx := testkit.Deadline(t)
 	config := source("name", "c", "pass", "own-s3cret", "db_pass", "any-s3cret", "file", "http://me:url-s3cret@host,http://me:2nd-s3cret@host", "api_key", "key-s3cret", "more", "${p:x}",
 		runtime.RestartMaxAttempts, "0")
-	info, err := w.Create(ctx, "c", maps.Clone(config), "")
+	info, err := w.Connectors.Create(ctx, "c", maps.Clone(config), "")
 	testkit.Must(t, err)
 	hidden(t, "the response to POST", info)
 	eventuallyStates(t, w, "c", "RUNNING 0:FAILED")
-	st, err := w.Status("c")
+	st, err := w.Statuses.Status("c")
 	testkit.Must(t, err)
 	hidden(t, "the status", st)
-	_, err = w.Restart(ctx, topics.Restart{Connector: "c", IncludeTasks: true})
+	_, err = w.Connectors.Restart(ctx, topics.Restart{Connector: "c", IncludeTasks: true})
 	testkit.Must(t, err)
 	testkit.Eventually(t, "the task has run again", func() bool { return s.world.runsOf("c-0") == 2 })
 	s.world.set(func() {
@@ -167,10 +166,10 @@ func TestResponsesContainNoSecrets(t *testing.T) {
 			hidden(t, "redacted text of the task", run.o.Redact("dial http://me:url-s3cret@host with key-s3cret or top-s3cret"))
 		}
 	})
-	tasks, err := w.TaskConfigs("c")
+	tasks, err := w.Connectors.TaskConfigs("c")
 	testkit.Must(t, err)
 	hidden(t, "the tasks", tasks)
-	infos, err := w.Validate(ctx, "FakeSource", info.Config)
+	infos, err := w.Connectors.Validate(ctx, "FakeSource", info.Config)
 	testkit.Must(t, err)
 	hidden(t, "validate", infos)
 	if infos.ErrorCount != 0 {
@@ -178,14 +177,14 @@ func TestResponsesContainNoSecrets(t *testing.T) {
 	}
 	wrong := maps.Clone(config)
 	wrong["tasks.max"], wrong["producer.override.sasl.jaas.config"], wrong["file"] = "http://me:url-s3cret@host", "jaas-s3cret", "${p:x}/http://me:url-s3cret@host"
-	infos, err = w.Validate(ctx, "FakeSource", wrong)
+	infos, err = w.Connectors.Validate(ctx, "FakeSource", wrong)
 	testkit.Must(t, err)
 	hidden(t, "validation errors", infos)
 	if infos.ErrorCount != 2 {
 		t.Errorf("the errors are %v", infos.Errors())
 	}
 	info.Config["tasks.max"] = "2"
-	_, _, err = w.Put(ctx, "c", info.Config)
+	_, _, err = w.Connectors.Put(ctx, "c", info.Config)
 	testkit.Must(t, err)
 	stored, _ := w.config.Connector("c")
 	config["tasks.max"] = "2"
@@ -207,14 +206,14 @@ func TestPlaceholderThatCanNoLongerBeResolved(t *testing.T) {
 	gone.Store(true)
 	testkit.Must(t, w.RestartTask(testkit.Deadline(t), "c", 0))
 	testkit.Eventually(t, "the task fails", func() bool {
-		st, err := w.TaskStatus("c", 0)
+		st, err := w.Statuses.TaskStatus("c", 0)
 		testkit.Must(t, err)
 		return st.State == "FAILED" && strings.Contains(st.Trace, "the config provider p has no value for x")
 	})
-	_, err := w.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: true})
+	_, err := w.Connectors.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: true})
 	testkit.Must(t, err)
 	testkit.Eventually(t, "the connector fails", func() bool {
-		st, err := w.Status("c")
+		st, err := w.Statuses.Status("c")
 		testkit.Must(t, err)
 		return st.Connector.State == "FAILED" && strings.Contains(st.Connector.Trace, "the config provider p has no value for x")
 	})
@@ -222,88 +221,20 @@ func TestPlaceholderThatCanNoLongerBeResolved(t *testing.T) {
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
 }
 
-func TestSaltsKeepTheirColumns(t *testing.T) {
-	const key = "column.mask.hash.MD5.with.salt."
-	s, _ := secretive(t)
-	w := s.start(t)
-	ctx := testkit.Deadline(t)
-	create(t, w, "c", source(key+"z-s3cret", "a", key+"y-s3cret", "b", key+"x-s3cret", "c"))
-	info, err := w.Info("c")
-	testkit.Must(t, err)
-	hidden(t, "the configuration", info)
-	infos, err := w.Validate(ctx, "FakeSource", info.Config)
-	testkit.Must(t, err)
-	hidden(t, "validate", infos)
-	delete(info.Config, key+"[hidden]")
-	_, _, err = w.Put(ctx, "c", info.Config)
-	testkit.Must(t, err)
-	columns := "c,d"
-	_, err = w.Patch(ctx, "c", map[string]*string{key + "[hidden]2": &columns})
-	testkit.Must(t, err)
-	stored, _ := w.config.Connector("c")
-	if got := connect.WithPrefix(stored.Config, key); !maps.Equal(got, map[string]string{"y-s3cret": "b", "x-s3cret": "c,d"}) {
-		t.Errorf("the salts are %v", got)
-	}
-	if _, err := w.Create(ctx, "other", source(key+"[hidden]", "a"), ""); status(err) != 400 {
-		t.Errorf("a mask as the salt of a new connector: %v", err)
-	}
-}
-
-// TestStoredSecretsStayWithTheirAddress changes each kind of address with each request that restores secrets.
-func TestStoredSecretsStayWithTheirAddress(t *testing.T) {
-	s, _ := secretive(t)
-	w := s.start(t)
-	create(t, w, "c", source("pass", "s3cret", "database.port", "1", "file", "http://me:s3cret@here", "conninfo", "host=here"))
-	shown := func(key, value string) map[string]string {
-		info, err := w.Info("c")
-		testkit.Must(t, err)
-		info.Config[key] = value
-		return info.Config
-	}
-	for name, send := range map[string]func(ctx context.Context, key, value string) error{
-		"PUT": func(ctx context.Context, key, value string) error {
-			_, _, err := w.Put(ctx, "c", shown(key, value))
-			return err
-		},
-		"PATCH": func(ctx context.Context, key, value string) error {
-			_, err := w.Patch(ctx, "c", map[string]*string{key: &value})
-			return err
-		},
-		"validate": func(ctx context.Context, key, value string) error {
-			infos, err := w.Validate(ctx, "FakeSource", shown(key, value))
-			testkit.Must(t, err)
-			return infos.Refusal()
-		},
-	} {
-		for key, value := range map[string]string{
-			"database.port": "2", "database.hostname": "there", "consumer.override.bootstrap.servers": "there:1", "value.converter.schema.registry.url": "there",
-			"sasl.oauthbearer.token.endpoint.url": "there", "proxyHost": "there", "file": "http://me:[hidden]@there", "conninfo": "host=there",
-		} {
-			if err := send(testkit.Deadline(t), key, value); status(err) != 400 || !strings.Contains(err.Error(), key+" has changed") {
-				t.Errorf("%s with another %s: %v", name, key, err)
-			}
-		}
-		testkit.Must(t, send(testkit.Deadline(t), "report", name))
-	}
-	port, pass, file := "2", "other", "http://me:other@here"
-	_, err := w.Patch(testkit.Deadline(t), "c", map[string]*string{"database.port": &port, "pass": &pass, "file": &file})
-	testkit.Must(t, err)
-}
-
 func TestPasswordThatLooksLikeAPlaceholderIsMasked(t *testing.T) {
 	s, _ := secretive(t)
 	w := s.start(t)
 	create(t, w, "c", source("pass", "${s3cret:x}", "db.password", "a${s3cret:y}", "api.key", "${p:x}"))
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	info, err := w.Info("c")
+	info, err := w.Connectors.Info("c")
 	testkit.Must(t, err)
 	if hidden(t, "the configuration", info); info.Config["api.key"] != "${p:x}" {
 		t.Errorf("a placeholder with a value is shown as %s", info.Config["api.key"])
 	}
-	tasks, err := w.TaskConfigs("c")
+	tasks, err := w.Connectors.TaskConfigs("c")
 	testkit.Must(t, err)
 	hidden(t, "the tasks", tasks)
-	infos, err := w.Validate(testkit.Deadline(t), "FakeSource", info.Config)
+	infos, err := w.Connectors.Validate(testkit.Deadline(t), "FakeSource", info.Config)
 	testkit.Must(t, err)
 	if hidden(t, "validate", infos); infos.ErrorCount > 0 || !strings.Contains(strings.Join(infos.Warnings, ""), "pass: unknown config provider") {
 		t.Errorf("validation has the errors %q and the warnings %q", infos.Errors(), infos.Warnings)

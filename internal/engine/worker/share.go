@@ -47,7 +47,12 @@ type share struct {
 	// claimed are the tasks with which the worker has joined.
 	claimed group.Tasks
 	// leaving are tasks that still run here but have to move. The worker joins again when all have stopped.
-	leaving map[TaskID]bool
+	leaving map[taskID]bool
+}
+
+type taskID struct {
+	connector string
+	task      int
 }
 
 // admit returns the group that the worker is going to join, or why it does not fit; nil if it joins none.
@@ -119,11 +124,11 @@ func (w *Worker) assigned(ctx context.Context, a *group.Assignment) error {
 	for _, member := range a.Workers {
 		w.known[member.ID] = true
 	}
-	w.share.leaving = map[TaskID]bool{}
+	w.share.leaving = map[taskID]bool{}
 	for name, c := range w.connectors {
 		for id := range c.live {
 			if !w.hasLocked(name, id) {
-				w.share.leaving[TaskID{name, id}] = true
+				w.share.leaving[taskID{name, id}] = true
 			}
 		}
 	}
@@ -144,10 +149,7 @@ func (w *Worker) assigned(ctx context.Context, a *group.Assignment) error {
 		}
 	}
 	w.release()
-	select {
-	case w.regrouped <- struct{}{}:
-	default:
-	}
+	notify(w.regrouped)
 	return nil
 }
 
@@ -232,7 +234,7 @@ func (w *Worker) owned() group.Tasks {
 	for _, name := range w.config.Names() {
 		s, _ := w.config.Connector(name)
 		for id := range s.Tasks {
-			if w.hasLocked(name, id) || w.share.leaving[TaskID{name, id}] {
+			if w.hasLocked(name, id) || w.share.leaving[taskID{name, id}] {
 				out[name] = append(out[name], id)
 			}
 		}
@@ -271,8 +273,8 @@ func (w *Worker) setLive(c *connector, task int, runs bool) {
 		return
 	}
 	delete(c.live, task)
-	leaves := w.share.leaving[TaskID{c.name, task}]
-	delete(w.share.leaving, TaskID{c.name, task})
+	leaves := w.share.leaving[taskID{c.name, task}]
+	delete(w.share.leaving, taskID{c.name, task})
 	w.mu.Unlock()
 	if leaves {
 		w.release()

@@ -21,7 +21,7 @@ func TestSignal(t *testing.T) {
 	w := s.start(t)
 	create(t, w, "c", source())
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	testkit.Must(t, w.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}))
+	testkit.Must(t, w.Tasks.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}))
 	s.world.set(func() {
 		if !slices.Equal(s.world.signals, []string{"c-0 log"}) {
 			t.Errorf("the tasks received %q", s.world.signals)
@@ -40,16 +40,16 @@ func TestSignal(t *testing.T) {
 		{context.DeadlineExceeded, 500, "may or may not have received the signal"},
 	} {
 		s.world.set(func() { s.world.signalled = c.answer })
-		if err := w.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}); status(err) != c.status || !strings.Contains(err.Error(), c.says) {
+		if err := w.Tasks.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}); code(err) != c.status || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%v: %v, want %d %s", c.answer, err, c.status, c.says)
 		}
 	}
-	if err := w.Signal(testkit.Deadline(t), "d", connect.Signal{Type: "log"}); status(err) != 404 {
+	if err := w.Tasks.Signal(testkit.Deadline(t), "d", connect.Signal{Type: "log"}); code(err) != 404 {
 		t.Errorf("signal to an unknown connector: %v", err)
 	}
-	testkit.Must(t, w.SetTarget(testkit.Deadline(t), "c", topics.Stopped))
+	testkit.Must(t, w.Connectors.SetTarget(testkit.Deadline(t), "c", topics.Stopped))
 	eventuallyStates(t, w, "c", "STOPPED")
-	if err := w.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}); status(err) != 409 {
+	if err := w.Tasks.Signal(testkit.Deadline(t), "c", connect.Signal{Type: "log"}); code(err) != 409 {
 		t.Errorf("signal to a stopped connector: %v", err)
 	}
 }

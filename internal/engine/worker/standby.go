@@ -78,7 +78,7 @@ func (w *Worker) startStandby() (stop func()) {
 // refreshStandby updates the copies of a connector's state whose changelogs have grown. ends are the ends of the changelogs at
 // the last refresh.
 func (w *Worker) refreshStandby(ctx context.Context, s topics.ConnectorState, ends map[kafka.TopicPartition]int64) error {
-	steps, err := w.statefulSteps(s)
+	steps, err := w.catalog.StatefulSteps(s.Config)
 	if err != nil {
 		return err
 	}

@@ -39,11 +39,11 @@ func TestLocalStateOfDeletedConnectorsIsRemoved(t *testing.T) {
 		create(t, w, name, source())
 		store(stateName(name))
 	}
-	_, err := w.Create(testkit.Deadline(t), "stopped", source(), topics.Stopped)
+	_, err := w.Connectors.Create(testkit.Deadline(t), "stopped", source(), topics.Stopped)
 	testkit.Must(t, err)
 	store("stopped")
 	store("lost+found")
-	testkit.Must(t, w.Delete(testkit.Deadline(t), "deleted"))
+	testkit.Must(t, w.Connectors.Delete(testkit.Deadline(t), "deleted"))
 	remain("a_x20b", "lost+found", "running", "stopped")
 
 	testkit.Must(t, w.Stop(testkit.Deadline(t)))

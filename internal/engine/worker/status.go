@@ -3,252 +3,232 @@
 package worker
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"maps"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
-// Status is the response of GET /connectors/{name}/status.
-type Status struct {
-	Name      string          `json:"name"`
-	Connector ConnectorStatus `json:"connector"`
-	Tasks     []TaskStatus    `json:"tasks"`
-	Type      string          `json:"type"`
-	// Standby are the workers that keep copies of the state.
-	Standby []string `json:"-"`
+func (c *connector) instanceStatus(state topics.State, trace string) topics.InstanceStatus {
+	st := topics.InstanceStatus{State: state, Trace: trace, WorkerID: c.w.o.ID, Generation: c.generation}
+	if state != topics.StateUnassigned && state != topics.StateRestarting {
+		s, _ := c.w.config.Connector(c.name)
+		st.Version = c.w.catalog.Version(s.Config)
+	}
+	return st
 }
 
-// Failure returns why the connector or one of its tasks has failed; "" if none has.
-func (s Status) Failure() string {
-	trace := s.Connector.Trace
-	for i := range s.Tasks {
-		trace = cmp.Or(trace, s.Tasks[i].Trace)
-	}
-	return strings.TrimPrefix(trace, traceClass)
+func (c *connector) taskStatus(t *task, state topics.State, trace string) topics.InstanceStatus {
+	st := c.instanceStatus(state, trace)
+	st.Generation = t.generation
+	return st
 }
 
-// ConnectorStatus is the state of a connector, apart from its tasks.
-type ConnectorStatus struct {
-	InstanceStatus
-	// Warnings are about the connector itself, in the same form as those of tasks.
-	Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
+// writeStatus writes the connector's status if it has changed.
+func (c *connector) writeStatus() {
+	switch {
+	case c.failed != nil:
+		c.writeConnectorStatus(topics.StateFailed, stackTrace(c.failed))
+	case c.paused:
+		c.writeConnectorStatus(topics.StatePaused, "")
+	default:
+		c.writeConnectorStatus(topics.StateRunning, "")
+	}
 }
 
-// InstanceStatus is the state of a connector or a task.
-type InstanceStatus struct {
-	State    string `json:"state"`
-	WorkerID string `json:"worker_id"`
-	Version  string `json:"version,omitempty"`
-	Trace    string `json:"trace,omitempty"`
-	// Restarts is how often it was restarted automatically since it last worked.
-	Restarts int `json:"connectd_restarts,omitempty"`
-	// NextRestart is the time of the next automatic restart, in milliseconds since the epoch.
-	NextRestart int64 `json:"connectd_next_restart,omitempty"`
+func (c *connector) writeConnectorStatus(state topics.State, trace string) {
+	st := c.instanceStatus(state, trace)
+	st.Restarts = c.back.Count
+	if !c.retryAt.IsZero() {
+		st.NextRestart = c.retryAt.UnixMilli()
+	}
+	if old, ok := c.w.status.Connector(c.name); ok && old == st {
+		return
+	}
+	c.put("connector", func(ctx context.Context) error { return c.w.status.PutConnector(ctx, c.name, st) })
 }
 
-// TaskStatus is the state of a task.
-type TaskStatus struct {
-	ID int `json:"id"`
-	InstanceStatus
-	TaskReport
+// writeTaskStatus writes the status of a task.
+func (c *connector) writeTaskStatus(t *task) {
+	state, text := topics.StateUnassigned, ""
+	switch {
+	case t.failed != nil:
+		state, text = topics.StateFailed, stackTrace(t.failed)
+	case c.paused:
+		state = topics.StatePaused
+	case t.up.Load():
+		state, t.reported = topics.StateRunning, true
+	case t.again:
+		state = topics.StateRestarting
+	}
+	st := c.taskStatus(t, state, text)
+	st.Restarts = t.back.Count
+	if !t.retryAt.IsZero() {
+		st.NextRestart = t.retryAt.UnixMilli()
+	}
+	if c.w.o.Metrics != nil {
+		c.w.o.Metrics.Task(c.name, t.id).SetState(metricState[state])
+	}
+	if t.fenced {
+		c.putTaskSafely(t.id, st)
+		return
+	}
+	c.putTask(t.id, st)
 }
 
-// TaskReport is what only the worker that runs a task knows about it.
-type TaskReport struct {
-	// Metrics are values that the connector reports, by name of the metric, while the task is running, and the memory and CPU
-	// time of the task, once it has processed records.
-	Metrics map[string]float64 `json:"connectd_metrics,omitempty"`
-	// Tables say for each captured table whether its topic is complete: table, topic, coverage and reasons. Of more than
-	// 2000, complete ones are left out first.
-	Tables []connect.TableCoverage `json:"connectd_tables,omitempty"`
-	// TablesOmitted is the number of tables that are left out.
-	TablesOmitted int `json:"connectd_tables_omitted,omitempty"`
-	// Warnings are conditions that need attention while the task keeps running: kind, subject, message, count and since.
-	Warnings []connect.Warning `json:"connectd_warnings,omitempty"`
-}
-
-// TaskConfig is a task and its configuration, with secrets masked.
-type TaskConfig struct {
-	ID     TaskID            `json:"id"`
-	Config map[string]string `json:"config"`
-}
-
-// Status returns the status of a connector from the status topic.
-func (w *Worker) Status(name string) (Status, error) {
-	st, ok := w.status.Connector(name)
-	s, exists := w.config.Connector(name)
-	if !ok || !exists {
-		return Status{}, problem.NotFound("No status found for connector %s", name)
-	}
-	class := s.Config["connector.class"]
-	out := Status{Name: name, Tasks: []TaskStatus{}, Type: w.typeOf(class), Standby: w.homes(s)}
-	out.Connector = ConnectorStatus{InstanceStatus: view(st, w.versionOf(class)), Warnings: w.connectorWarnings(name)}
-	tasks := w.status.Tasks(name)
-	for _, id := range slices.Sorted(maps.Keys(tasks)) {
-		out.Tasks = append(out.Tasks, w.taskStatus(name, id, tasks[id], w.versionOf(class)))
-	}
-	return out, nil
-}
-
-// taskStatus returns the status of a task. Metrics and warnings are those of tasks that run on this worker.
-func (w *Worker) taskStatus(name string, task int, st topics.InstanceStatus, version string) TaskStatus {
-	out := TaskStatus{ID: task, InstanceStatus: view(st, version)}
-	if st.WorkerID == w.o.ID {
-		out.TaskReport = w.report(name, task)
-	}
-	return out
-}
-
-func view(st topics.InstanceStatus, version string) InstanceStatus {
-	return InstanceStatus{State: string(st.State), WorkerID: st.WorkerID, Version: version, Trace: st.Trace, Restarts: st.Restarts, NextRestart: st.NextRestart}
-}
-
-// TaskStatus returns the status of a task from the status topic.
-func (w *Worker) TaskStatus(name string, task int) (TaskStatus, error) {
-	st, ok := w.status.Tasks(name)[task]
-	if !ok {
-		return TaskStatus{}, problem.NotFound("No status found for task %s-%d", name, task)
-	}
-	s, _ := w.config.Connector(name)
-	return w.taskStatus(name, task, st, w.versionOf(s.Config["connector.class"])), nil
-}
-
-func (w *Worker) report(name string, task int) (out TaskReport) {
-	t := w.counters(name, task)
-	if t == nil {
-		return out
-	}
-	all := t.Reported()
-	if cpu := t.CPUNanos.Load(); cpu > 0 {
-		all = append(slices.Clip(all), connect.Metric{Name: "memory_bytes", Value: float64(t.Memory.Load())},
-			connect.Metric{Name: "processing_cpu_seconds_total", Value: float64(cpu) / float64(time.Second)})
-	}
-	if len(all) > 0 {
-		out.Metrics = make(map[string]float64, len(all))
-		for _, m := range all {
-			out.Metrics[m.Name] = m.Value
-		}
-	}
-	out.Warnings, out.Tables = t.Warnings(), t.Tables()
-	if len(out.Tables) > maxTables {
-		incomplete := func(c connect.TableCoverage) int { return min(len(c.Reasons), 1) }
-		slices.SortStableFunc(out.Tables, func(a, b connect.TableCoverage) int { return incomplete(b) - incomplete(a) })
-		out.Tables, out.TablesOmitted = out.Tables[:maxTables], len(out.Tables)-maxTables
-	}
-	return out
-}
-
-// maxTables limits the tables in the status of a task, which clients poll.
-const maxTables = 2000
-
-// counters returns those of a task that has run on this worker; nil for others.
-func (w *Worker) counters(name string, task int) *metrics.Task {
-	if w.o.Metrics == nil {
-		return nil
-	}
-	return w.o.Metrics.Find(name, task)
-}
-
-// Reports returns the reports of the tasks that run on this worker, by connector and task, as far as they have any, and
-// those about the connectors themselves as OfConnector. name is a connector; "" for all.
-func (w *Worker) Reports(name string) map[string]map[int]TaskReport {
-	names := []string{name}
-	if name == "" {
-		names = w.config.Names()
-	}
-	out := map[string]map[int]TaskReport{}
-	for _, name := range names {
-		if own := w.connectorWarnings(name); len(own) > 0 {
-			out[name] = map[int]TaskReport{OfConnector: {Warnings: own}}
-		}
-		for id, st := range w.status.Tasks(name) {
-			if st.WorkerID != w.o.ID {
-				continue
-			}
-			if r := w.report(name, id); len(r.Metrics)+len(r.Warnings)+len(r.Tables) > 0 {
-				if out[name] == nil {
-					out[name] = map[int]TaskReport{}
-				}
-				out[name][id] = r
-			}
-		}
-	}
-	return out
-}
-
-// TaskConfigs returns the tasks of a connector with their configurations.
-func (w *Worker) TaskConfigs(name string) ([]TaskConfig, error) {
-	s, ok := w.config.Connector(name)
-	if !ok {
-		return nil, problem.NotFound("Connector %s not found", name)
-	}
-	out := []TaskConfig{}
-	m := w.masker.For(s.Config, s.AppliedConfig) // tasks need not name their plugins
-	for i, t := range s.Tasks {
-		shown := maps.Clone(t)
-		if !w.o.ShowSecrets {
-			shown = m.Config(t)
-		}
-		out = append(out, TaskConfig{TaskID{name, i}, shown})
-	}
-	return out, nil
-}
-
-func (s *Status) markRestarting(r topics.Restart) {
-	if !r.OnlyFailed || s.Connector.State == string(topics.StateFailed) {
-		s.Connector.State = string(topics.StateRestarting)
-	}
-	for i := range s.Tasks {
-		if r.IncludeTasks && (!r.OnlyFailed || s.Tasks[i].State == string(topics.StateFailed)) {
-			s.Tasks[i].State = string(topics.StateRestarting)
+// writeStarted sets tasks to RUNNING whose plugins have been started since the last call.
+func (c *connector) writeStarted() {
+	for _, id := range c.running() {
+		if t := c.tasks[id]; t.up.Load() && !t.reported && !c.paused {
+			c.writeTaskStatus(t)
 		}
 	}
 }
 
-// wakeTask asks the connector's goroutine to restart a task.
-func (w *Worker) wakeTask(name string, task int) {
-	w.mu.Lock()
-	if c := w.connectors[name]; c != nil {
-		c.taskRestarts = append(c.taskRestarts, task)
-	}
-	w.mu.Unlock()
-	w.wake(name, nil)
+var metricState = map[topics.State]metrics.State{
+	topics.StateRunning: metrics.Running, topics.StatePaused: metrics.Paused, topics.StateFailed: metrics.Failed,
+	topics.StateUnassigned: metrics.Unassigned, topics.StateRestarting: metrics.Restarting,
 }
 
-// takeTaskRestarts returns and removes the pending requests to restart single tasks.
-func (w *Worker) takeTaskRestarts(c *connector) []int {
+// stackTrace returns an error as the status reports it. It begins with the class name of Kafka Connect,
+// which tools search for.
+func stackTrace(err error) string { return status.TraceClass + err.Error() }
+
+// statusRetryInterval is the delay before failed status updates are retried, in addition to the
+// time until an attempt fails.
+const statusRetryInterval = time.Second
+
+// pendingWrites are the status updates that have failed, by subject. They are retried until they
+// succeed or are replaced by a newer update.
+type pendingWrites struct {
+	writes map[string]func(context.Context) error
+	due    time.Time
+}
+
+func taskKey(id int) string { return "task " + strconv.Itoa(id) }
+
+// put writes a status update. If it fails, it is retried later.
+func (c *connector) put(what string, write func(context.Context) error) {
+	err := write(c.ctx)
+	if err == nil || errors.Is(err, context.Canceled) {
+		delete(c.pending.writes, what)
+		c.warnings.Clear(warnStatusNotWritten, what)
+		return
+	}
+	c.warnings.Check(warnStatusNotWritten, what, "The status may be out of date, since the status topic cannot be written. The worker keeps trying", err)
+	c.deferWrite(what, write)
+}
+
+func (c *connector) deferWrite(what string, write func(context.Context) error) {
+	if c.pending.writes == nil {
+		c.pending.writes = map[string]func(context.Context) error{}
+	}
+	if len(c.pending.writes) == 0 {
+		c.pending.due = c.w.o.Now().Add(statusRetryInterval)
+	}
+	c.pending.writes[what] = write
+}
+
+// retryWrites retries pending status updates.
+func (c *connector) retryWrites() {
+	for _, use := range c.w.takeUses(c) {
+		c.deferWrite("topic "+use.Topic+" of "+use.Connector, func(ctx context.Context) error { return c.w.status.PutTopic(ctx, use) })
+	}
+	now := c.w.o.Now()
+	if now.Before(c.pending.due) {
+		return
+	}
+	c.pending.due = now.Add(statusRetryInterval)
+	for _, what := range slices.Sorted(maps.Keys(c.pending.writes)) {
+		c.put(what, c.pending.writes[what])
+	}
+}
+
+func (c *connector) putTask(id int, st topics.InstanceStatus) {
+	c.put(taskKey(id), func(ctx context.Context) error { return c.w.status.PutTask(ctx, c.name, id, st) })
+}
+
+// putTaskSafely writes the status unless another worker owns the task by now.
+func (c *connector) putTaskSafely(id int, st topics.InstanceStatus) {
+	c.put(taskKey(id), func(ctx context.Context) error { return c.w.status.PutTaskSafely(ctx, c.name, id, st) })
+}
+
+func (c *connector) forgetTask(id int) {
+	c.put(taskKey(id), func(ctx context.Context) error { return c.w.status.DeleteTask(ctx, c.name, id) })
+}
+
+// deferTopicUse leaves the write to the connector's goroutine. It is safe for concurrent use.
+func (c *connector) deferTopicUse(use topics.TopicUse) {
+	c.w.mu.Lock()
+	c.uses = append(c.uses, use)
+	c.w.mu.Unlock()
+	c.poke()
+}
+
+// isDeferred reports whether the use of a topic waits to be written.
+func (c *connector) isDeferred(user, topic string) bool {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	return slices.ContainsFunc(c.uses, func(u topics.TopicUse) bool { return u.Connector == user && u.Topic == topic })
+}
+
+// takeUses returns and removes the topic uses that could not be written.
+func (w *Worker) takeUses(c *connector) []topics.TopicUse {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	ids := c.taskRestarts
-	c.taskRestarts = nil
-	return ids
+	uses := c.uses
+	c.uses = nil
+	return uses
 }
 
-// removal returns a function that waits until a connector has stopped. It must be called before the
-// connector is deleted.
-func (w *Worker) removal(name string) func(context.Context) error {
+// checkOverwritten is called with each status that another worker has written; task is -1 for that of a connector. That is
+// either a worker that was cut off or suspended and does not know its successor yet, or one that had the task for a moment
+// while this worker was cut off. The present owner then writes the status again.
+func (w *Worker) checkOverwritten(connector string, task int, st topics.InstanceStatus) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	c := w.connectors[name]
+	c := w.connectors[connector]
 	if c == nil {
-		return func(context.Context) error { return nil }
+		return
 	}
-	removed := c.removed
-	return func(ctx context.Context) error {
-		select {
-		case <-removed:
-			return nil
-		case <-ctx.Done():
-			return problem.Internal("%v", fmt.Errorf("the connector is deleted, but its tasks are still running: %w", context.Cause(ctx)))
+	if task < 0 && w.share.leads && st.Generation < int(w.share.Generation) {
+		c.poke() // the leader writes the status of a connector whenever it differs
+	}
+	if !c.live[task] {
+		return
+	}
+	if c.overwritten == nil {
+		c.overwritten = map[int]int{}
+	}
+	c.overwritten[task] = max(c.overwritten[task], st.Generation)
+	c.poke()
+}
+
+// restoreStatus writes the status of tasks again that another worker has overwritten. It waits for an assignment that is
+// newer than that worker's, or two workers that both take themselves for the owner would never end.
+func (c *connector) restoreStatus() {
+	c.w.mu.Lock()
+	now := int(c.w.share.Generation)
+	var owned []int
+	for id, generation := range c.overwritten {
+		if generation < now {
+			delete(c.overwritten, id)
+			if c.w.hasLocked(c.name, id) {
+				owned = append(owned, id)
+			}
+		}
+	}
+	c.w.mu.Unlock()
+	for _, id := range owned {
+		if t := c.tasks[id]; t != nil {
+			t.generation = now
+			c.writeTaskStatus(t)
 		}
 	}
 }

@@ -29,9 +29,9 @@ func TestTaskIsRunningAfterItsPluginHasStarted(t *testing.T) {
 	eventuallyStates(t, w, "c", "RUNNING 0:RESTARTING")
 	testkit.Eventually(t, "the task has restarted", func() bool { return s.world.runsOf("c-0") == 2 })
 	s.world.runs["c-0"][0].o.OnRunning() // late call of the previous run
-	testkit.Must(t, w.SetTarget(testkit.Deadline(t), "c", topics.Paused))
+	testkit.Must(t, w.Connectors.SetTarget(testkit.Deadline(t), "c", topics.Paused))
 	eventuallyStates(t, w, "c", "PAUSED 0:PAUSED")
-	testkit.Must(t, w.SetTarget(testkit.Deadline(t), "c", topics.Started))
+	testkit.Must(t, w.Connectors.SetTarget(testkit.Deadline(t), "c", topics.Started))
 	eventuallyStates(t, w, "c", "RUNNING 0:RESTARTING")
 	s.world.runs["c-0"][1].o.OnRunning()
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
@@ -134,9 +134,9 @@ func TestFencedTaskDoesNotOverwriteTheNewStatus(t *testing.T) {
 	testkit.Must(t, other.PutTask(testkit.Deadline(t), "c", 0, topics.InstanceStatus{State: topics.StateRunning, WorkerID: "other:1"}))
 	close(lost)
 	testkit.Eventually(t, "the task has ended", func() bool { return len(s.world.live()) == 0 })
-	testkit.Must(t, w.SetTarget(testkit.Deadline(t), "c", topics.Paused)) // is handled after the end of the task
-	testkit.Eventually(t, "the connector is paused", func() bool { st, err := w.Status("c"); return err == nil && st.Connector.State == "PAUSED" })
-	if st, _ := w.TaskStatus("c", 0); st.State != "RUNNING" || st.WorkerID != "other:1" {
+	testkit.Must(t, w.Connectors.SetTarget(testkit.Deadline(t), "c", topics.Paused)) // is handled after the end of the task
+	testkit.Eventually(t, "the connector is paused", func() bool { st, err := w.Statuses.Status("c"); return err == nil && st.Connector.State == "PAUSED" })
+	if st, _ := w.Statuses.TaskStatus("c", 0); st.State != "RUNNING" || st.WorkerID != "other:1" {
 		t.Errorf("the status is %+v", st)
 	}
 }

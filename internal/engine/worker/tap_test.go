@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -31,30 +32,30 @@ func TestTap(t *testing.T) {
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
 	var task *fakeTask
 	s.world.set(func() { task = s.world.runs["c-0"][0] })
-	tap := func(name string, q TapQuery, topic string) (n int, err error) {
-		err = w.Tap(testkit.Deadline(t), name, q, func() { task.process(topic) }, func(trace.Trace) bool {
+	tap := func(name string, q live.TapQuery, topic string) (n int, err error) {
+		err = w.Tasks.Tap(testkit.Deadline(t), name, q, func() { task.process(topic) }, func(trace.Trace) bool {
 			n++
 			task.process(topic)
 			return true
 		})
 		return n, err
 	}
-	many := TapQuery{Limit: 3, Rate: 50, Time: time.Minute}
+	many := live.TapQuery{Limit: 3, Rate: 50, Time: time.Minute}
 	if n, err := tap("c", many, "in"); n != 3 || err != nil {
 		t.Errorf("a tap with a limit of 3 got %d traces, error %v", n, err)
 	}
-	if n, err := tap("c", TapQuery{Limit: 1, Rate: 1, Time: time.Nanosecond, Step: trace.Output}, "in"); n != 0 || err != nil {
+	if n, err := tap("c", live.TapQuery{Limit: 1, Rate: 1, Time: time.Nanosecond, Step: trace.Output}, "in"); n != 0 || err != nil {
 		t.Errorf("a tap whose time is over got %d traces, error %v", n, err)
 	}
-	if _, err := tap("c", many, w.o.Config.Topic); status(err) != 403 {
+	if _, err := tap("c", many, w.o.Config.Topic); code(err) != 403 {
 		t.Errorf("a record of the config topic: %v", err)
 	}
-	if _, err := tap("d", many, "in"); status(err) != 404 {
+	if _, err := tap("d", many, "in"); code(err) != 404 {
 		t.Errorf("an unknown connector: %v", err)
 	}
 	q := many
 	q.Step = "ouput"
-	if _, err := tap("c", q, "in"); status(err) != 404 || !strings.Contains(err.Error(), "did you mean output?") {
+	if _, err := tap("c", q, "in"); code(err) != 404 || !strings.Contains(err.Error(), "did you mean output?") {
 		t.Errorf("an unknown step: %v", err)
 	}
 	if open := task.o.Taps.Active(); len(open) != 0 {
@@ -69,9 +70,9 @@ func TestTapEndsWithTheConnector(t *testing.T) {
 	create(t, w, "c", source())
 	opened, ended := make(chan struct{}), make(chan error)
 	go func() {
-		ended <- w.Tap(context.Background(), "c", TapQuery{Limit: 1, Rate: 1, Time: time.Hour}, func() { close(opened) }, func(trace.Trace) bool { return true })
+		ended <- w.Tasks.Tap(context.Background(), "c", live.TapQuery{Limit: 1, Rate: 1, Time: time.Hour}, func() { close(opened) }, func(trace.Trace) bool { return true })
 	}()
 	<-opened
-	testkit.Must(t, w.Delete(testkit.Deadline(t), "c"))
+	testkit.Must(t, w.Connectors.Delete(testkit.Deadline(t), "c"))
 	testkit.Must(t, <-ended)
 }

@@ -67,7 +67,7 @@ func (c *connector) launch(t *task) {
 		return
 	}
 	t.runner = runner
-	c.register(t.id, runner)
+	c.w.setRunner(c, t.id, runner)
 	if c.paused {
 		runner.Pause()
 	}
@@ -186,7 +186,7 @@ func (c *connector) stopTasks(ids []int) {
 // drop removes a task that has stopped.
 func (c *connector) drop(id int) {
 	delete(c.tasks, id)
-	c.register(id, nil)
+	c.w.setRunner(c, id, nil)
 	c.w.setLive(c, id, false)
 	c.warnings.Clear(warnRestarting, taskKey(id))
 }
@@ -280,7 +280,7 @@ func (c *connector) setPaused(paused bool) {
 }
 
 // offsetStore adapts the offsets topic to the interface of tasks.
-type offsetStore struct{ Offsets }
+type offsetStore struct{ *topics.Offsets }
 
 // Records converts the result of topics.Offsets.Records.
 func (s offsetStore) Records(connector string, ps []connect.Position) ([]runtime.OffsetRecord, error) {

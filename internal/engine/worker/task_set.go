@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
@@ -49,7 +50,7 @@ func (c *connector) runTasks(s topics.ConnectorState) {
 	if c.w.o.Metrics != nil {
 		c.w.o.Metrics.Keep(c.name, func(id int) bool { return id < len(s.Tasks) && c.w.has(c.name, id) })
 	}
-	if !s.Fenced && c.w.typeOf(s.AppliedConfig["connector.class"]) == typeSource {
+	if !s.Fenced && c.w.catalog.Type(s.AppliedConfig) == catalog.Source {
 		return // the leader is about to fence the previous tasks
 	}
 	for id, config := range s.Tasks {
@@ -70,7 +71,7 @@ func (c *connector) adopt(s topics.ConnectorState) {
 	if c.set.resolved, c.set.err = c.w.o.Providers.Resolve(s.AppliedConfig); c.set.err != nil {
 		return
 	}
-	if infos, err := c.w.validated(s.AppliedConfig); err == nil {
+	if infos, err := c.w.validator.Validate(s.AppliedConfig); err == nil {
 		c.set.ignored = infos.Ignored
 	}
 }

@@ -19,9 +19,6 @@ const (
 	warnStandby          = "standby_not_updated"
 )
 
-// OfConnector is the number in [Worker.Reports] of the report about the connector itself.
-const OfConnector = -1
-
 // connectorWarnings are the warnings about a connector, as opposed to those of its tasks. It is safe for concurrent use.
 type connectorWarnings struct {
 	// Warnings are those that the worker raises. They end with the connector at the latest.
@@ -56,12 +53,6 @@ func (w *Worker) connectorWarnings(name string) []connect.Warning {
 		return c.warnings.all()
 	}
 	return nil
-}
-
-func (w *Worker) connectorNamed(name string) *connector {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.connectors[name]
 }
 
 // allConnectorWarnings returns the warnings about connectors that this worker has, by name.

@@ -11,15 +11,16 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // eventuallyWarns waits until status, overview, report and metric have a warning about the connector c, or none has it.
-func eventuallyWarns(t *testing.T, w *Worker, kind, text string, want bool) {
+func eventuallyWarns(t *testing.T, w *Herder, kind, text string, want bool) {
 	t.Helper()
 	testkit.Succeeds(t, "all views agree on "+kind, func() error {
-		st, _ := w.Status("c")
+		st, _ := w.Statuses.Status("c")
 		scraped := httptest.NewRecorder()
 		w.o.Metrics.(*metrics.Registry).Handler().ServeHTTP(scraped, httptest.NewRequest("GET", "/", nil))
 		views := map[string]bool{"status": false, "report": false, "overview": false,
@@ -27,10 +28,10 @@ func eventuallyWarns(t *testing.T, w *Worker, kind, text string, want bool) {
 		for _, x := range st.Connector.Warnings {
 			views["status"] = views["status"] || x.Kind == kind && strings.Contains(x.Message, text)
 		}
-		for _, x := range w.Reports("c")["c"][OfConnector].Warnings {
+		for _, x := range w.Statuses.Reports("c")["c"][status.OfConnector].Warnings {
 			views["report"] = views["report"] || x.Kind == kind
 		}
-		for _, c := range w.Overview(0).Connectors {
+		for _, c := range w.Statuses.Overview(0).Connectors {
 			views["overview"] = strings.Contains(strings.Join(c.Warnings, " "), text)
 		}
 		for view, got := range views {
@@ -50,7 +51,7 @@ func TestWarningsOfThePluginEndWithItsInstance(t *testing.T) {
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
 	s.world.instance("c").c.Warnings.Set("no_tables", "db", "none for open sesame")
 	eventuallyWarns(t, w, "no_tables", "none for [hidden]", true)
-	testkit.Must(t, w.SetTarget(testkit.Deadline(t), "c", topics.Stopped))
+	testkit.Must(t, w.Connectors.SetTarget(testkit.Deadline(t), "c", topics.Stopped))
 	eventuallyWarns(t, w, "no_tables", "none for", false)
 }
 

@@ -7,27 +7,30 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/group"
+	"github.com/connectd/connectd/internal/engine/live"
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/runtime"
-	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 )
 
 // Worker runs the connectors of the config topic. Its methods are safe for concurrent use.
 type Worker struct {
-	o       Options
-	log     *slog.Logger // Options.Log with the component "worker"
-	config  *topics.Config
-	masker  secrets.Masker
-	offsets Offsets
-	status  Statuses
-	closers []func()
+	o         Options
+	log       *slog.Logger // Options.Log with the component "worker"
+	config    *topics.Config
+	catalog   *catalog.Catalog
+	validator *validate.Validator
+	offsets   *topics.Offsets
+	status    Statuses
+	closers   []func()
 	// followers are the consumers of the internal topics; the worker is unhealthy if one fails.
 	followers []follower
 
@@ -36,13 +39,8 @@ type Worker struct {
 	failed chan error
 	// regrouped receives a value after each assignment of the group.
 	regrouped chan struct{}
-
-	// changes serializes operations that read and modify the configuration of a connector.
-	changes nameLocks
-	// resources serializes operations that take or drop a resource in another system.
-	resources nameLocks
-	claims    claimCache
-	watched   resourceWatch
+	// changed receives a value after each change of a configuration.
+	changed chan struct{}
 
 	mu         sync.Mutex
 	connectors map[string]*connector
@@ -54,9 +52,7 @@ type Worker struct {
 	wg         sync.WaitGroup
 }
 
-// Start reads the internal topics and starts the connectors. ctx only limits the start; use Stop to
-// stop the worker.
-func Start(ctx context.Context, o Options) (*Worker, error) {
+func newWorker(o Options) *Worker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -66,15 +62,17 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	if o.NewTask == nil {
 		o.NewTask = func(t runtime.TaskOptions) (TaskRunner, error) { return runtime.NewTask(t) }
 	}
-	w := &Worker{o: o, masker: secrets.Masker{Plugins: o.Plugins, Providers: o.Providers}, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{}, failed: make(chan error, 1), regrouped: make(chan struct{}, 1)}
-	w.watched.pokes, w.watched.seen = make(chan struct{}, 1), map[string]seenLeftover{}
-	if err := w.open(ctx); err != nil {
-		w.close()
-		w.leave()
-		return nil, err
+	return &Worker{
+		o: o, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{},
+		validator: &validate.Validator{Plugins: o.Plugins, Override: o.Override, Providers: o.Providers, Settings: o.Settings, Group: o.Group},
+		failed:    make(chan error, 1), regrouped: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
-	if o.Metrics != nil {
-		o.Metrics.SetConnectorWarnings(w.allConnectorWarnings)
+}
+
+// run starts the connectors. It does not wait for them.
+func (w *Worker) run() {
+	if w.o.Metrics != nil {
+		w.o.Metrics.SetConnectorWarnings(w.allConnectorWarnings)
 	}
 	w.mu.Lock()
 	w.ready = true
@@ -82,45 +80,37 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	for _, name := range w.config.Names() {
 		w.wake(name, nil)
 	}
-	w.closers = append(w.closers, w.watchResources())
-	return w, nil
 }
 
-// open reads the three internal topics concurrently, and joins the group.
-func (w *Worker) open(ctx context.Context) error {
+// open reads the three internal topics concurrently, and joins the group. It returns the status topic.
+func (w *Worker) open(ctx context.Context) (*topics.Status, error) {
 	g, err := w.admit(ctx) // first, so that a worker that does not fit creates no topics
 	if err != nil {
-		return err
+		return nil, err
 	}
 	w.o.Config.Changed = func(name string) {
 		w.wake(name, nil)
-		w.watched.poke()
+		notify(w.changed)
 	}
 	w.o.Config.Restart = func(r topics.Restart) { w.wake(r.Connector, &r) }
 	var wg sync.WaitGroup
 	errs := make([]error, 3)
-	var offsets *topics.Offsets
 	var status *topics.Status
 	for i, read := range []func() error{
 		func() (err error) { w.config, err = topics.OpenConfig(ctx, w.o.Config); return err },
-		func() (err error) { offsets, err = topics.OpenOffsets(ctx, w.o.Offsets); return err },
+		func() (err error) { w.offsets, err = topics.OpenOffsets(ctx, w.o.Offsets); return err },
 		func() (err error) { status, err = topics.OpenStatus(ctx, w.o.Status); return err },
 	} {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			errs[i] = read()
-		}()
+		wg.Go(func() { errs[i] = read() })
 	}
 	wg.Wait()
 	if w.config != nil {
 		w.closers = append(w.closers, w.config.Close)
 		w.followers = append(w.followers, follower{w.config.Err, configAdvice})
 	}
-	if offsets != nil {
-		w.offsets = offsets
-		w.closers = append(w.closers, offsets.Close)
-		w.followers = append(w.followers, follower{offsets.Err, offsetsAdvice})
+	if w.offsets != nil {
+		w.closers = append(w.closers, w.offsets.Close)
+		w.followers = append(w.followers, follower{w.offsets.Err, offsetsAdvice})
 	}
 	if status != nil {
 		w.status = status
@@ -129,10 +119,11 @@ func (w *Worker) open(ctx context.Context) error {
 		w.watch(status)
 	}
 	if err := errors.Join(append(errs, context.Cause(ctx))...); err != nil {
-		return err
+		return nil, err
 	}
+	w.catalog = &catalog.Catalog{Config: w.config, Group: w.o.Group, Plugins: w.o.Plugins, Providers: w.o.Providers}
 	if err := w.join(ctx, g); err != nil {
-		return err
+		return nil, err
 	}
 	keeping, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -141,7 +132,7 @@ func (w *Worker) open(ctx context.Context) error {
 		w.keepSessionKey(keeping)
 	}()
 	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby())
-	return w.importOffsets(ctx, offsets)
+	return status, nil
 }
 
 // close stops the consumers of the internal topics. It does so concurrently, since each may have to
@@ -149,11 +140,7 @@ func (w *Worker) open(ctx context.Context) error {
 func (w *Worker) close() {
 	var wg sync.WaitGroup
 	for _, c := range w.closers {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			c()
-		}()
+		wg.Go(c)
 	}
 	wg.Wait()
 	w.closers = nil
@@ -173,11 +160,7 @@ func (w *Worker) wake(name string, restart *topics.Restart) {
 		}
 		c = newConnector(w, name)
 		w.connectors[name] = c
-		w.wg.Add(1)
-		go func() {
-			defer w.wg.Done()
-			c.run()
-		}()
+		w.wg.Go(c.run)
 	}
 	if restart != nil {
 		c.restarts = append(c.restarts, *restart)
@@ -198,15 +181,6 @@ func (w *Worker) gone(c *connector) bool {
 	delete(w.connectors, c.name)
 	c.cancel()
 	return true
-}
-
-// takeRestarts returns and removes the pending restart requests.
-func (w *Worker) takeRestarts(c *connector) []topics.Restart {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	rs := c.restarts
-	c.restarts = nil
-	return rs
 }
 
 // Stop stops all connectors gracefully and waits for them.
@@ -232,53 +206,56 @@ func (w *Worker) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Values of the member "type" in responses.
-const (
-	typeSource  = "source"
-	typeSink    = "sink"
-	typeUnknown = "unknown"
-)
-
-// typeOf returns the type of a connector class.
-func (w *Worker) typeOf(class string) string {
-	switch {
-	case w.o.Plugins.Source(class) != nil:
-		return typeSource
-	case w.o.Plugins.Sink(class) != nil:
-		return typeSink
-	default:
-		return typeUnknown
+// removal returns a function that waits until a connector has stopped. It must be called before the
+// connector is deleted.
+func (w *Worker) removal(name string) func(context.Context) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c := w.connectors[name]
+	if c == nil {
+		return func(context.Context) error { return nil }
 	}
-}
-
-// taskClass returns the class name of a connector's tasks in Kafka Connect, so that it could run the
-// stored task configurations.
-func (w *Worker) taskClass(connector string) string {
-	if _, info := validate.FindConnector(w.o.Plugins, connector); info != nil {
-		connector = info.Class
-	}
-	if strings.HasPrefix(connector, "org.apache.kafka.connect.") {
-		connector = strings.TrimSuffix(connector, "Connector")
-	}
-	return connector + "Task"
-}
-
-func (w *Worker) versionOf(class string) string {
-	if p := w.o.Plugins.Source(class); p != nil {
-		return p.Version
-	}
-	if p := w.o.Plugins.Sink(class); p != nil {
-		return p.Version
-	}
-	return ""
-}
-
-func list(text string) []string {
-	var out []string
-	for _, s := range strings.Split(text, ",") {
-		if s = strings.TrimSpace(s); s != "" {
-			out = append(out, s)
+	removed := c.removed
+	return func(ctx context.Context) error {
+		select {
+		case <-removed:
+			return nil
+		case <-ctx.Done():
+			return problem.Internal("%v", fmt.Errorf("the connector is deleted, but its tasks are still running: %w", context.Cause(ctx)))
 		}
 	}
-	return out
+}
+
+func (w *Worker) connectorNamed(name string) *connector {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.connectors[name]
+}
+
+// setRunner makes a task available to requests; nil removes it.
+func (w *Worker) setRunner(c *connector, id int, runner TaskRunner) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if c.runners[id] = runner; runner == nil {
+		delete(c.runners, id)
+	}
+}
+
+// running returns what runs of a connector on this worker.
+func (w *Worker) running(name string) live.Connector {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c := w.connectors[name]
+	if c == nil {
+		return live.Connector{}
+	}
+	return live.Connector{Tasks: maps.Clone(c.runners), Taps: c.taps, Done: c.ctx.Done()}
+}
+
+// notify sends to a channel with a buffer, unless a value is waiting in it already.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/topics"
+)
+
+// Catalog is the config topic, together with what is needed to understand the configurations in it. It is safe for
+// concurrent use.
+type Catalog struct {
+	*topics.Config
+	// Group is group.id, with which the names of changelogs and transactional ids begin.
+	Group     string
+	Plugins   *connect.Plugins
+	Providers secrets.Providers
+
+	changes Locks
+}
+
+// Find returns a connector, or an error with status 404.
+func (c *Catalog) Find(name string) (topics.ConnectorState, error) {
+	s, exists := c.Connector(name)
+	if !exists {
+		return s, problem.NotFound("Connector %s not found", name)
+	}
+	return s, nil
+}
+
+// Lock serializes the operations that read and modify a connector, its offsets or its leftovers.
+func (c *Catalog) Lock(name string) (unlock func()) { return c.changes.Lock(name) }
+
+// ErrNotLeader is returned for a change that this worker could not write, since another one has become the leader of the
+// group. It can be repeated there.
+var ErrNotLeader error = &problem.Error{Status: 409, Message: "Cannot complete request because of a conflicting operation (e.g. worker rebalance)"}
+
+// NotWritten converts an error of a write to the config topic.
+func NotWritten(err error) error {
+	if errors.Is(err, topics.ErrNotLeader) {
+		return ErrNotLeader
+	}
+	return problem.Internal("%v", err)
+}
+
+// Values of the member "type" in responses.
+const (
+	Source  = "source"
+	Sink    = "sink"
+	Unknown = "unknown"
+)
+
+// Type returns the type of a connector.
+func (c *Catalog) Type(config map[string]string) string {
+	switch class := config["connector.class"]; {
+	case c.Plugins.Source(class) != nil:
+		return Source
+	case c.Plugins.Sink(class) != nil:
+		return Sink
+	default:
+		return Unknown
+	}
+}
+
+// Version returns the version of a connector's plugin; "" if it is not installed.
+func (c *Catalog) Version(config map[string]string) string {
+	if p := c.Plugins.Source(config["connector.class"]); p != nil {
+		return p.Version
+	}
+	if p := c.Plugins.Sink(config["connector.class"]); p != nil {
+		return p.Version
+	}
+	return ""
+}
+
+// Masker finds the secrets in configurations.
+func (c *Catalog) Masker() secrets.Masker {
+	return secrets.Masker{Plugins: c.Plugins, Providers: c.Providers}
+}
+
+// Resolve resolves the placeholders of a configuration, and returns its secrets. The status of the error is 500.
+func (c *Catalog) Resolve(config map[string]string) (resolved map[string]string, hidden secrets.Redactor, err error) {
+	if resolved, err = c.Providers.Resolve(config); err != nil {
+		return nil, nil, problem.Internal("%v", err)
+	}
+	return resolved, c.Masker().Redactor(config, resolved), nil
+}
+
+// Transforms returns the aliases of a connector's transforms.
+func Transforms(config map[string]string) []string { return list(config["transforms"]) }
+
+// StatefulSteps returns the stateful transforms of a connector.
+func (c *Catalog) StatefulSteps(config map[string]string) ([]state.Step, error) {
+	if len(Transforms(config)) == 0 {
+		return nil, nil
+	}
+	resolved, hidden, err := c.Resolve(config)
+	if err != nil {
+		return nil, err
+	}
+	steps, err := runtime.StatefulSteps(c.Plugins, config["name"], resolved)
+	if err != nil {
+		return nil, problem.Internal("Cannot determine the state of connector %s, because creating its transforms failed: %v", config["name"], hidden.HideInError(err))
+	}
+	return steps, nil
+}
+
+// NoStep returns the error for a request that names none of the stateful transforms of a connector.
+func NoStep(name, step string, steps []string) error {
+	text := fmt.Sprintf("Connector %s has no stateful transform %s", name, step)
+	if near := connect.Nearest(step, steps); near != "" {
+		text += fmt.Sprintf(": did you mean %s?", near)
+	} else if len(steps) > 0 {
+		text += fmt.Sprintf("; stateful transforms: %v", steps)
+	}
+	return problem.NotFound("%s", text)
+}
+
+// RepartitionTopics returns the topics between the transforms of a connector.
+func (c *Catalog) RepartitionTopics(name string, config map[string]string) (out []string) {
+	plans, err := runtime.Explain(runtime.TaskOptions{Connector: name, Group: c.Group, Config: config, Plugins: c.Plugins, Offline: true})
+	if err != nil {
+		return nil // the records of a connector with an invalid configuration have other topics
+	}
+	for _, p := range plans {
+		if p.Repartition != "" {
+			out = append(out, p.Repartition)
+		}
+	}
+	return out
+}
+
+// NamedTopics returns the topics that the common settings of a connector name.
+func NamedTopics(config map[string]string) []string {
+	return append(list(config["topics"]), config["topic"], config["errors.deadletterqueue.topic.name"])
+}
+
+// Queue returns the dead letter queue of a connector; "" for none.
+func (c *Catalog) Queue(config map[string]string) string {
+	queue, _ := c.Providers.ResolveValue(config["errors.deadletterqueue.topic.name"]) // tasks report the error
+	return strings.TrimSpace(queue)
+}
+
+// ActiveTopics returns the topics that a connector uses. The status topic also has its dead letter queue if it has created
+// that, which Kafka Connect does not count.
+func (c *Catalog) ActiveTopics(status *topics.Status, name string) []string {
+	s, _ := c.Connector(name)
+	queue := c.Queue(s.Config)
+	return slices.DeleteFunc(append([]string{}, status.Topics(name)...), func(topic string) bool { return topic == queue })
+}
+
+func list(text string) []string {
+	var out []string
+	for _, s := range strings.Split(text, ",") {
+		if s = strings.TrimSpace(s); s != "" {
+			out = append(out, s)
+		}
+	}
+	return out
+}
