@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -34,8 +35,13 @@ type testCluster struct {
 
 func newTestCluster(t testing.TB) *testCluster {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	w := &testCluster{t: t, addr: brokertest.Start(t), pool: &kafka.Clusters{}, ctx: ctx}
+	return clusterAt(t, brokertest.Start(t))
+}
+
+func clusterAt(t testing.TB, addr string) *testCluster {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+	w := &testCluster{t: t, addr: addr, pool: &kafka.Clusters{}, ctx: ctx}
 	settings, errs := kafka.ParseSettings(w.props())
 	if len(errs) > 0 {
 		t.Fatal(errs)

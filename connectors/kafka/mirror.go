@@ -88,7 +88,7 @@ func (t *mirrorTask) completeLayouts(ctx context.Context, c connect.Config) erro
 	if denied := (*kafka.DeniedError)(nil); err != nil && !errors.As(err, &denied) {
 		return connect.Retriable(err)
 	}
-	t.t.Warnings.Check(warnConfigs, t.t.Connector, "New copies do not get the configurations of their topics. Allow the connector to describe them, or set "+syncOnKey+"=false", err)
+	t.t.Warnings.Check(warnConfigs, t.t.Connector, "New copies do not get the configurations of their topics. Allow the connector to describe them and restart it, or set "+syncOnKey+"=false", err)
 	for _, in := range t.inputs {
 		l := t.layouts[in.to]
 		l.Replication, l.Configs = int16(min(c.Int(replicationKey), math.MaxInt16)), configs[in.Topic]

@@ -118,7 +118,7 @@ func (s *sinkTask) Start(ctx context.Context, t connect.SinkTaskContext) error {
 func (s *sinkTask) producerOptions(ctx context.Context) (kafka.ProducerOptions, error) {
 	var missing *kafka.UnsupportedError
 	if err := s.cluster.RequireTransactions(ctx); errors.As(err, &missing) {
-		s.t.Warnings.Add("transactions_unavailable", s.t.Connector, "The sink writes without transactions, so records can be repeated after a failure: "+err.Error(), 1)
+		s.t.Warnings.Set("transactions_unavailable", s.t.Connector, "The sink writes without transactions, so records can be repeated after a failure: "+err.Error())
 		return kafka.ProducerOptions{}, nil
 	} else if err != nil {
 		return kafka.ProducerOptions{}, err
@@ -200,7 +200,7 @@ func (s *sinkTask) Put(ctx context.Context, b *connect.Batch) error {
 func (s *sinkTask) checkPartitions(b *connect.Batch) {
 	for i := range b.Records {
 		if r := &b.Records[i]; r.Partition == connect.NoPartition {
-			s.t.Warnings.Set("partition_not_preserved", s.target(r.Topic), "A transform makes new records or gives them new keys, so they are partitioned by key instead of keeping the partitions of their input. If that is intended, remove "+preserveKey+".")
+			s.t.Warnings.Add("partition_not_preserved", s.target(r.Topic), "A transform makes new records or gives them new keys, so they are partitioned by key instead of keeping the partitions of their input. If that is intended, remove "+preserveKey+".", 1)
 			return
 		}
 	}

@@ -35,6 +35,7 @@ type Proxy struct {
 	closed bool
 	conns  []net.Conn
 	hidden []kmsg.Key
+	edits  map[kmsg.Key]func(kmsg.Response)
 	fault  Fault
 	// healed is closed when the fault ends.
 	healed chan struct{}
@@ -85,6 +86,14 @@ func (p *Proxy) SetFault(f Fault) {
 // fails the test. It must be called before the first connection.
 func (p *Proxy) Hide(keys ...kmsg.Key) { p.hidden = keys }
 
+// Rewrite lets edit change the responses to requests of one kind from now on, for example to set an error code. nil
+// ends that.
+func (p *Proxy) Rewrite(key kmsg.Key, edit func(kmsg.Response)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.edits[key] = edit
+}
+
 // suffer delays a frame as long as the fault wants it, which is a response or a request.
 func (p *Proxy) suffer(response bool) {
 	for {
@@ -117,7 +126,7 @@ func StartProxy(t testing.TB, broker string, before func(key kmsg.Key)) *Proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{Addr: l.Addr().String(), t: t, upstream: broker, before: before, listener: l, healed: make(chan struct{})}
+	p := &Proxy{Addr: l.Addr().String(), t: t, upstream: broker, before: before, listener: l, edits: map[kmsg.Key]func(kmsg.Response){}, healed: make(chan struct{})}
 	p.wg.Add(1)
 	go p.accept()
 	t.Cleanup(p.close)
@@ -240,18 +249,21 @@ func (p *Proxy) response(frame []byte, asked *requests) ([]byte, error) {
 	k := asked.kinds[id]
 	delete(asked.kinds, id)
 	asked.mu.Unlock()
+	p.mu.Lock()
+	rewrite := p.edits[kmsg.Key(k.key)]
+	p.mu.Unlock()
 	switch key := kmsg.Key(k.key); {
 	case key == kmsg.ApiVersions && binary.BigEndian.Uint16(frame[4:]) != 0:
 		return frame, nil // an error, which says only which version to use
-	case key == kmsg.Metadata, key == kmsg.FindCoordinator, key == kmsg.DescribeCluster, key == kmsg.ApiVersions && len(p.hidden) > 0:
-		return p.edit(frame, k)
+	case rewrite != nil, key == kmsg.Metadata, key == kmsg.FindCoordinator, key == kmsg.DescribeCluster, key == kmsg.ApiVersions && len(p.hidden) > 0:
+		return p.edit(frame, k, rewrite)
 	default:
 		return frame, nil
 	}
 }
 
 // edit replaces the addresses of brokers in a response by that of the proxy, and removes hidden requests.
-func (p *Proxy) edit(frame []byte, k kind) ([]byte, error) {
+func (p *Proxy) edit(frame []byte, k kind, rewrite func(kmsg.Response)) ([]byte, error) {
 	resp := kmsg.ResponseForKey(k.key)
 	resp.SetVersion(k.version)
 	header := 4
@@ -281,6 +293,9 @@ func (p *Proxy) edit(frame []byte, k kind) ([]byte, error) {
 		for i := range r.Brokers {
 			r.Brokers[i].Host, r.Brokers[i].Port = host, port
 		}
+	}
+	if rewrite != nil {
+		rewrite(resp)
 	}
 	return resp.AppendTo(frame[:header:header]), nil
 }
