@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
 )
@@ -170,4 +172,14 @@ func (t *tail) emitTruncated(b *connect.Batch, line []byte, over, now int64) {
 	t.step(0)
 	r := t.addRecord(b, line[:min(len(line), longLinePrefix)], now)
 	r.Err = lineError(t.path, before, line, tooLong(int64(len(line))+over, t.task.set.maxLine))
+}
+
+// readable waits until f has input or has reached its end.
+func readable(f *os.File, wait time.Duration) (bool, error) {
+	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}
+	n, err := unix.Poll(fds, int(wait.Milliseconds()))
+	if errors.Is(err, unix.EINTR) {
+		return false, nil
+	}
+	return n > 0, err
 }

@@ -46,12 +46,6 @@ func newLog(s *Store, t *topic, id uint32, part int32) *Log {
 	}
 }
 
-// Topic returns the topic name.
-func (l *Log) Topic() string { return l.topic.name }
-
-// Partition returns the partition number.
-func (l *Log) Partition() int32 { return l.part }
-
 func (l *Log) deletedError() error {
 	return errorf(CodeUnknownTopicOrPart, "topic %s was deleted", l.topic.name)
 }

@@ -30,10 +30,6 @@ func (p *throttle) wait(ctx context.Context, n int) error {
 	return ctx.Err()
 }
 
-// Clean runs one round of retention, log compaction and reclaiming now, without throttling and
-// over everything that is committed.
-func (s *Store) Clean(ctx context.Context) error { return s.maintain(ctx, true) }
-
 // maintain runs one round of maintenance. With all, it also compacts partitions below their
 // dirty ratio, and the active segment.
 func (s *Store) maintain(ctx context.Context, all bool) error {

@@ -279,29 +279,3 @@ func (s *Store) background(ctx context.Context) {
 		}
 	}
 }
-
-// Stats returns counters and sizes.
-func (s *Store) Stats() Stats {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	st := Stats{
-		Topics: len(s.topics), Partitions: len(s.logs), Producers: s.producerCount, Groups: len(s.groups),
-		Syncs: s.wal.syncs.Load(), CleanedRecords: s.cleaned.Load(), RemovedBytes: s.dropped.Load(),
-	}
-	for _, g := range s.wal.list() {
-		st.Segments++
-		st.DiskBytes += g.size
-		st.LiveBytes += g.live.Load()
-	}
-	for _, t := range s.txns {
-		if t.open() {
-			st.OpenTxns++
-		}
-	}
-	for _, l := range s.logs {
-		l.mu.RLock()
-		st.Spans += len(l.spans)
-		l.mu.RUnlock()
-	}
-	return st
-}

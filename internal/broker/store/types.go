@@ -113,20 +113,3 @@ type GroupOffset struct {
 	// requires stable offsets has to wait.
 	Pending bool
 }
-
-// Stats are counters and sizes of a store at one point in time.
-type Stats struct {
-	Segments   int
-	DiskBytes  int64 // of all segments
-	LiveBytes  int64 // of batches that may still be read
-	Spans      int   // index entries in memory, 40 bytes each
-	Topics     int
-	Partitions int
-	Producers  int // tracked producer states, summed over partitions
-	Groups     int
-	OpenTxns   int
-
-	Syncs          int64 // since Open
-	CleanedRecords int64 // records removed by log compaction since Open
-	RemovedBytes   int64 // bytes of removed segments since Open
-}

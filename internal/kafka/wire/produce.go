@@ -92,7 +92,7 @@ func (w *requestWriter) request(clientID string, f *ProduceRequest) ([]byte, err
 	b = append(b, 0, 0, 0, 0)                 // size, set below
 	b = be.AppendUint16(b, KeyProduce)
 	b = be.AppendUint16(b, ProduceVersion)
-	b = append(b, 0, 0, 0, 0) // correlation id, set by requestConn
+	b = append(b, 0, 0, 0, 0) // correlation id, set by Conn
 	b = appendString(b, clientID)
 	if f.TransactionalID == "" {
 		b = append(b, 0xff, 0xff)
