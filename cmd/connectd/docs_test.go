@@ -13,7 +13,7 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 )
 
 // referencePages are the pages whose examples are validated. Those of the guides are run by their own test.
@@ -71,12 +71,12 @@ func TestExamplesOfDocsAreValid(t *testing.T) {
 // declarations, whose texts are those of Kafka Connect.
 func TestErrorSettingsAreDocumented(t *testing.T) {
 	page := readPage(t, filepath.Join("..", "..", "docs", "reference", "configuration.md"))
-	for _, k := range runtime.ConnectorKeys(connect.KindSource).Keys() {
+	for _, k := range plan.ConnectorKeys(connect.KindSource).Keys() {
 		if !strings.HasPrefix(k.Name, "errors.") {
 			continue
 		}
 		def := "`" + k.Default + "`"
-		if sink := runtime.ConnectorKeys(connect.KindSink).Key(k.Name); sink.Default != k.Default {
+		if sink := plan.ConnectorKeys(connect.KindSink).Key(k.Name); sink.Default != k.Default {
 			def = fmt.Sprintf("%s for sources, `%s` for sinks", def, sink.Default)
 		} else if k.Default == "" {
 			def = "not set"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 )
 
 // Right after a Repartition, a step with the same groups has all records of a group in one partition. Any other
@@ -41,12 +41,12 @@ func TestGroupsAfterRepartition(t *testing.T) {
 		config, prefix := base(connect.KindTransformation, c.step)
 		key, value, _ := strings.Cut(c.by, "=")
 		maps.Copy(config, map[string]string{"transforms": "all,x", "transforms.all.type": "Repartition", "transforms.all.group.by": c.all, prefix + key: value})
-		steps, err := runtime.StatefulSteps(check.Plugins, "c", config)
+		p, err := plan.Build(plan.Options{Connector: "c", Config: config, Plugins: check.Plugins, Purpose: plan.ToDescribe})
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)
 			continue
 		}
-		if got := steps[1].Spec.ByRecordKey; got != c.want {
+		if got := p.StateSteps()[1].Spec.ByRecordKey; got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}

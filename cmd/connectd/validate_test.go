@@ -10,9 +10,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/daemon"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/validate"
-	"github.com/connectd/connectd/internal/kafka"
 )
 
 // usable has the required settings of each plugin as key=value, by the simple name of its class.
@@ -85,7 +84,7 @@ func TestValidationAndTaskAgree(t *testing.T) {
 			}
 			names := p.Config.Names()
 			if strings.Contains(p.Class, "FileStream") {
-				names = append(slices.Clone(names), runtime.ConnectorKeys(kind).Names()...)
+				names = append(slices.Clone(names), plan.ConnectorKeys(kind).Names()...)
 			}
 			for i, name := range names {
 				for j, value := range oddValues {
@@ -165,7 +164,7 @@ func agree(t *testing.T, check *validate.Validator, config map[string]string, ke
 	} else {
 		refused = strings.Join(infos.Errors(), "\n")
 	}
-	_, task := runtime.NewTask(runtime.TaskOptions{Connector: "c", Config: config, Plugins: check.Plugins, Clusters: &kafka.Clusters{}, Worker: check.Settings, Offline: true})
+	_, task := plan.Build(plan.Options{Connector: "c", Config: config, Plugins: check.Plugins, Worker: check.Settings, Purpose: plan.ToValidate})
 	if (refused == "") != (task == nil) {
 		t.Errorf("%s=%.50q: validation says %.500q, the task %.500v", key, config[key], refused, task)
 	}

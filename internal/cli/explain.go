@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/server"
 )
@@ -27,10 +27,13 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 				return err
 			}
 			hide := secrets.Masker{Plugins: o.Plugins, Elsewhere: true}.Redactor(o.Config, o.Config).Hide
-			steps, err := runtime.Explain(o)
+			o.Purpose = plan.ToDescribe
+			p, err := plan.Build(o)
 			if err != nil {
 				return exit.Invalidf("%s: %s", args[0], hide(err.Error()))
 			}
+			defer p.Close()
+			steps := p.Explain()
 			for i := range steps {
 				steps[i].Text = hide(steps[i].Text)
 			}
@@ -41,8 +44,8 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 }
 
 // explain writes a sentence for each step, the topics that it needs, and the whole as a Mermaid graph.
-func explain(w io.Writer, o runtime.TaskOptions, steps []runtime.StepPlan) {
-	from, to := runtime.Endpoints(o.Plugins, secrets.Mask(o.Plugins, o.Config))
+func explain(w io.Writer, o plan.Options, steps []plan.Explanation) {
+	from, to := plan.Endpoints(o.Plugins, secrets.Mask(o.Plugins, o.Config))
 	fmt.Fprintf(w, "%s reads %s.\n\n", o.Connector, from)
 	for i, s := range steps {
 		fmt.Fprintf(w, "%2d. %s: %s.\n", i+1, s.Alias, s.Text)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/dryrun"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/server"
 )
@@ -53,12 +53,12 @@ func dryRun(ctx context.Context, out io.Writer, plugins server.Plugins, f runFla
 	log := server.NewLogger(os.Stderr, settings.String(config.LogFormat), slog.LevelError)
 	ctx, stop := server.SignalContext(ctx, log)
 	defer stop()
-	o, err := server.DryRunTask(plugins, settings, c, log)
+	o, clusters, err := server.DryRunTask(plugins, settings, c, log)
 	if err != nil {
 		return err
 	}
 	shown, failed := 0, 0
-	warnings, err := runtime.DryRun(ctx, o, f.dryRun, func(t trace.Trace) error {
+	warnings, err := dryrun.Run(ctx, o, clusters, f.dryRun, func(t trace.Trace) error {
 		shown++
 		if t.Error != nil {
 			failed++

@@ -17,7 +17,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/dryrun"
+	"github.com/connectd/connectd/internal/engine/plan"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/server"
 	"github.com/connectd/connectd/internal/textfile"
@@ -111,8 +112,8 @@ func testFile(ctx context.Context, w io.Writer, plugins server.Plugins, path str
 }
 
 // rehearse passes the records through the transforms.
-func rehearse(ctx context.Context, o runtime.TaskOptions, records []testRecord) ([]connect.Record, error) {
-	r, err := runtime.NewRehearsal(ctx, o)
+func rehearse(ctx context.Context, o plan.Options, records []testRecord) ([]connect.Record, error) {
+	r, err := dryrun.NewRehearsal(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +128,7 @@ func rehearse(ctx context.Context, o runtime.TaskOptions, records []testRecord) 
 		if err != nil {
 			return nil, fmt.Errorf("record %d: %w", i+1, err)
 		}
-		out, err := r.Process(ctx, in)
+		out, err := r.Process(in)
 		if err != nil {
 			return nil, fmt.Errorf("record %d: %w", i+1, err)
 		}
@@ -144,7 +145,7 @@ type testTopics struct {
 	last  int64    // time of the record before
 }
 
-func newTestTopics(o runtime.TaskOptions, sides []string) *testTopics {
+func newTestTopics(o plan.Options, sides []string) *testTopics {
 	source := o.Plugins.Source(o.Config["connector.class"])
 	t := &testTopics{sides: sides, kafka: source == nil || source.InputTopics != nil}
 	if names := o.Config["topics"]; t.kafka && names != "" {

@@ -11,17 +11,18 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/process"
 )
 
 // DryRunTask returns the options of a task that uses the same services as those of a worker.
-func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (runtime.TaskOptions, error) {
+func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (plan.Options, *kafka.Clusters, error) {
 	d := &Daemon{settings: settings, log: log}
 	if err := d.readLogin(); err != nil {
-		return runtime.TaskOptions{}, err
+		return plan.Options{}, nil, err
 	}
 	d.schemas = configuredRegistry(settings)
 	var running process.Announcement
@@ -31,20 +32,20 @@ func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFil
 	d.schemas.url = cmp.Or(d.schemas.url, running.Registry, defaultRegistry)
 	providers, errs := secrets.NewProviders(settings.List("config.providers"), settings.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
-		return runtime.TaskOptions{}, exit.Invalidf("%w", errs)
+		return plan.Options{}, nil, exit.Invalidf("%w", errs)
 	}
 	resolved, err := providers.Resolve(c.Config)
 	if err != nil {
-		return runtime.TaskOptions{}, exit.Invalidf("%w", err)
+		return plan.Options{}, nil, exit.Invalidf("%w", err)
 	}
 	w := d.runtimeSettings()
 	if d.embedded() {
 		w.Common["bootstrap.servers"] = cmp.Or(running.Kafka, settings.String(config.BrokerListener))
 	}
-	return runtime.TaskOptions{
+	return plan.Options{
 		Connector: c.Name, Group: settings.String("group.id"), Config: resolved, Plugins: plugins(Shared{Clusters: &d.pool, Registry: d.schemas}),
-		Clusters: &d.pool, Worker: w, Log: log,
-	}, nil
+		Worker: w, Log: log,
+	}, &d.pool, nil
 }
 
 // NewValidator returns the validation of a worker with these settings, for use offline. It accepts exactly what tasks
@@ -68,17 +69,17 @@ func DefaultValidator(plugins Plugins) (*validate.Validator, error) {
 }
 
 // OfflineTask reads a connector file and returns what a task of it needs without a cluster.
-func OfflineTask(plugins Plugins, path string) (runtime.TaskOptions, error) {
+func OfflineTask(plugins Plugins, path string) (plan.Options, error) {
 	c, err := config.ReadConnector(path)
 	if err != nil {
-		return runtime.TaskOptions{}, exit.Invalidf("%v", err)
+		return plan.Options{}, exit.Invalidf("%v", err)
 	}
 	s, _, err := config.Load(config.Sources{})
 	if err != nil {
-		return runtime.TaskOptions{}, err
+		return plan.Options{}, err
 	}
 	d := Daemon{settings: s}
-	return runtime.TaskOptions{
-		Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Offline: true,
+	return plan.Options{
+		Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Purpose: plan.ToValidate,
 	}, nil
 }

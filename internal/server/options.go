@@ -13,8 +13,9 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/engine/control"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/rest"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
@@ -33,8 +34,9 @@ func (d *Daemon) workerOptions(plugins *connect.Plugins) (worker.Options, error)
 	if err != nil {
 		return worker.Options{}, err
 	}
+	_, memory := d.memoryLimits()
 	return worker.Options{
-		Group: s.String("group.id"), ID: d.workerID(), Plugins: plugins, Settings: d.runtimeSettings(), Cluster: d.cluster, Clusters: &d.pool,
+		Group: s.String("group.id"), ID: d.workerID(), Plugins: plugins, Settings: d.runtimeSettings(), Memory: &control.WorkerMemory{Limit: memory, Warnings: d.warnings}, Cluster: d.cluster, Clusters: &d.pool,
 		Config:        topics.ConfigOptions{Options: d.topicOptions("config.storage.", 1), TransactionalID: "connect-cluster-" + s.String("group.id")},
 		Offsets:       d.topicOptions("offset.storage.", int32(s.Int("offset.storage.partitions"))),
 		Status:        d.topicOptions("status.storage.", int32(s.Int("status.storage.partitions"))),
@@ -67,7 +69,7 @@ func (d *Daemon) topicOptions(prefix string, partitions int32) topics.Options {
 	return topics.Options{Cluster: d.cluster, Topic: s.String(prefix + "topic"), Partitions: partitions, Replication: replication, Configs: configs, Log: d.log, Warnings: d.warnings}
 }
 
-func (d *Daemon) runtimeSettings() runtime.WorkerSettings {
+func (d *Daemon) runtimeSettings() plan.Worker {
 	s := d.settings
 	converters := map[string]string{}
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
@@ -82,19 +84,11 @@ func (d *Daemon) runtimeSettings() runtime.WorkerSettings {
 	if d.broker != nil {
 		replication = 1
 	}
-	usable := usableMemory("/")
-	memory := usable / 2
-	if !s.IsNull(config.ConnectorMemory) {
-		memory = s.Int64(config.ConnectorMemory)
-	}
-	total := max(usable/5*3, memory) // with GOGC=50 the heap then takes 90 %
-	if !s.IsNull(config.WorkerMemory) {
-		total = s.Int64(config.WorkerMemory)
-	}
-	return runtime.WorkerSettings{
+	memory, _ := d.memoryLimits()
+	return plan.Worker{
 		ClusterID:      d.clusterID,
 		NoTransactions: d.plain, RetentionByTimestamp: d.broker == nil,
-		ConnectorMemory: memory, Memory: &runtime.WorkerMemory{Limit: total, Warnings: d.warnings},
+		ConnectorMemory:  memory,
 		TransactionBytes: s.Int(config.TransactionBytes), Replication: int16(replication), StopTimeout: s.Millis("task.shutdown.graceful.timeout.ms"),
 		Common: maps.Clone(common), Producer: role("producer"), Consumer: role("consumer"), Admin: role("admin"), Converters: converters,
 		FlushInterval: s.Millis("offset.flush.interval.ms"), NoTopicCreation: !s.Bool("topic.creation.enable"),
@@ -144,4 +138,16 @@ func (d *Daemon) advertised() restListener {
 		}
 	}
 	return d.listeners[0]
+}
+
+// memoryLimits returns the default limit of a connector, and that of all together, in bytes.
+func (d *Daemon) memoryLimits() (connector, total int64) {
+	s, usable := d.settings, usableMemory("/")
+	if connector = usable / 2; !s.IsNull(config.ConnectorMemory) {
+		connector = s.Int64(config.ConnectorMemory)
+	}
+	if !s.IsNull(config.WorkerMemory) {
+		return connector, s.Int64(config.WorkerMemory)
+	}
+	return connector, max(usable/5*3, connector) // with GOGC=50 the heap then takes 90 %
 }

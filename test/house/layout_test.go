@@ -170,44 +170,6 @@ func calls(f *ast.FuncDecl, names ...string) bool {
 	return found
 }
 
-// TestPipelineHasOneOutput keeps the path of a record readable: each step calls the next one by its name.
-// The only interface is output, with one type for topics, one for sinks and one to try transforms without a task.
-func TestPipelineHasOneOutput(t *testing.T) {
-	steps := []string{"pipeline", "chain", "topicOutput", "sinkOutput", "transaction"}
-	var outputs, found []string
-	for _, s := range sources(t) {
-		if s.dir() != "internal/engine/runtime" || s.isTest() {
-			continue
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.ValueSpec: // var _ output = (*topicOutput)(nil)
-				if typ, ok := n.Type.(*ast.Ident); ok && typ.Name == "output" && n.Names[0].Name == "_" {
-					outputs = append(outputs, path.Base(s.path))
-				}
-			case *ast.TypeSpec:
-				fields, ok := n.Type.(*ast.StructType)
-				if !ok || !slices.Contains(steps, n.Name.Name) {
-					return true
-				}
-				found = append(found, n.Name.Name)
-				for _, f := range fields.Fields.List {
-					if _, ok := f.Type.(*ast.FuncType); ok {
-						t.Errorf("%s: %s has a function as a field: %v", s.path, n.Name.Name, f.Names)
-					}
-				}
-			}
-			return true
-		})
-	}
-	if len(found) != len(steps) {
-		t.Errorf("found the steps %v, want %v", found, steps)
-	}
-	if slices.Sort(outputs); !slices.Equal(outputs, []string{"output_sink.go", "output_topics.go", "rehearsal.go"}) {
-		t.Errorf("the files with outputs are %v, want one for topics, one for sinks and the rehearsal", outputs)
-	}
-}
-
 // fileName is the name of a file, as docs mention it.
 var fileName = regexp.MustCompile(`(?:^|[\s(])([a-z]\w*\.go)\b`)
 

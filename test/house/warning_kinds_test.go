@@ -18,7 +18,9 @@ import (
 var raisers = [][2]string{
 	{"connectors/postgrescdc", "PostgreSQL connector"}, {"connectors/file", "file connectors"}, {"connectors/kafka", "Kafka connectors"},
 	{"connectors/", "other connectors"}, {"transforms", "transforms"}, {"internal/format", "converters"},
-	{"internal/engine/runtime", "any task"}, {"internal/engine/state", "any task"}, {"internal/kafka", "any task"},
+	{"internal/engine/control", "any task"}, {"internal/engine/plan", "any task"}, {"internal/engine/pipeline", "any task"}, {"internal/engine/commit", "any task"},
+	{"internal/engine/inputs", "any task"}, {"internal/engine/source", "any task"}, {"internal/engine/sink", "any task"},
+	{"internal/engine/state", "any task"}, {"internal/kafka", "any task"},
 	{"internal/broker", "embedded broker"}, {"internal/registry", "embedded registry"}, {"internal/", "worker"},
 }
 

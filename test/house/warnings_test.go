@@ -15,7 +15,9 @@ import (
 // onlyWarnings are the directories whose problems concern the data or progress of a connector.
 var onlyWarnings = []string{
 	"connectors/", "transforms/", "internal/format/", "internal/expr/", "internal/kafka/",
-	"internal/engine/runtime/", "internal/engine/state/", "internal/engine/worker/",
+	"internal/engine/control/", "internal/engine/plan/", "internal/engine/pipeline/", "internal/engine/commit/",
+	"internal/engine/inputs/", "internal/engine/source/", "internal/engine/sink/", "internal/engine/dryrun/", "internal/engine/task/",
+	"internal/engine/state/", "internal/engine/worker/",
 	"internal/engine/secrets/", "internal/engine/validate/",
 }
 

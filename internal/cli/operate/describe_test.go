@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/pipeline"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -51,7 +51,7 @@ func TestAdviceFitsTheFailure(t *testing.T) {
 		{"a wrong converter of Kafka Connect", "sink", at(javaTrace+"Unknown magic byte!", 0), "Do not skip it"},
 		{"all records fail", "sink", at("Tolerance exceeded in error handler. Other records would fail too: check x", 0), "too: check x.\nFix the cause"},
 		{"hidden content", "sink", at(`Tolerance exceeded in error handler: "[hidden]" (errors.log.include.messages=true shows its content)`, 0), "=true shows what is [hidden]"},
-		{"the reason is withheld", "sink", at(runtime.WithoutReason("Tolerance exceeded in error handler: x"), 0), "again.\nFix the cause"},
+		{"the reason is withheld", "sink", at(pipeline.WithoutReason("Tolerance exceeded in error handler: x"), 0), "again.\nFix the cause"},
 		{"other causes", "sink", at("no such table", 0), "connectd restart a --failed-only"},
 		{"automatic restarts", "sink", at("connection refused", 1000), "automatically at 00:00:01 UTC"},
 	} {

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/inputs"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/validate"
 )
 
@@ -66,8 +67,12 @@ const checkTimeout = 10 * time.Second
 func (c *Connectors) checkInputs(ctx context.Context, name string, resolved map[string]string) connect.ConfigErrors {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	o := runtime.TaskOptions{Connector: name, Config: resolved, Plugins: c.Catalog.Plugins, Clusters: c.Clusters, Worker: c.Validator.Settings}
-	errs, err := runtime.CheckInputs(ctx, o, c.Cluster)
+	p, err := plan.Build(plan.Options{Connector: name, Config: resolved, Plugins: c.Catalog.Plugins, Worker: c.Validator.Settings, Purpose: plan.ToValidate})
+	if err != nil {
+		return nil // validation reports the mistakes
+	}
+	defer p.Close()
+	errs, err := inputs.Check(ctx, p, c.Clusters, c.Cluster)
 	if err != nil {
 		c.Log.Info("failed to check the input topics of a stateful connector; its tasks will check them on start", "connector", name, "error", err)
 	}

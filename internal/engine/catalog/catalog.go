@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
@@ -98,6 +98,15 @@ func (c *Catalog) Resolve(config map[string]string) (resolved map[string]string,
 // Transforms returns the aliases of a connector's transforms.
 func Transforms(config map[string]string) []string { return list(config["transforms"]) }
 
+// Describe returns the plan of a connector for questions about its steps. Its plugins are closed already.
+func (c *Catalog) Describe(name string, resolved map[string]string) (*plan.Plan, error) {
+	p, err := plan.Build(plan.Options{Connector: name, Group: c.Group, Config: resolved, Plugins: c.Plugins, Purpose: plan.ToDescribe})
+	if err == nil {
+		p.Close()
+	}
+	return p, err
+}
+
 // StatefulSteps returns the stateful transforms of a connector.
 func (c *Catalog) StatefulSteps(config map[string]string) ([]state.Step, error) {
 	if len(Transforms(config)) == 0 {
@@ -107,11 +116,11 @@ func (c *Catalog) StatefulSteps(config map[string]string) ([]state.Step, error) 
 	if err != nil {
 		return nil, err
 	}
-	steps, err := runtime.StatefulSteps(c.Plugins, config["name"], resolved)
+	p, err := c.Describe(config["name"], resolved)
 	if err != nil {
 		return nil, problem.Internal("Cannot determine the state of connector %s, because creating its transforms failed: %v", config["name"], hidden.HideInError(err))
 	}
-	return steps, nil
+	return p.StateSteps(), nil
 }
 
 // NoStep returns the error for a request that names none of the stateful transforms of a connector.
@@ -127,11 +136,11 @@ func NoStep(name, step string, steps []string) error {
 
 // RepartitionTopics returns the topics between the transforms of a connector.
 func (c *Catalog) RepartitionTopics(name string, config map[string]string) (out []string) {
-	plans, err := runtime.Explain(runtime.TaskOptions{Connector: name, Group: c.Group, Config: config, Plugins: c.Plugins, Offline: true})
+	described, err := c.Describe(name, config)
 	if err != nil {
 		return nil // the records of a connector with an invalid configuration have other topics
 	}
-	for _, p := range plans {
+	for _, p := range described.Explain() {
 		if p.Repartition != "" {
 			out = append(out, p.Repartition)
 		}

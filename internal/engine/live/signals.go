@@ -10,10 +10,10 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/task"
 )
 
-// Signaller is a task that can receive signals; *runtime.Task is one.
+// Signaller is a task that can receive signals; *task.Task is one.
 type Signaller interface {
 	Signal(ctx context.Context, s connect.Signal) error
 }
@@ -28,7 +28,7 @@ func (t *Tasks) Signal(ctx context.Context, name string, s connect.Signal) error
 	}
 	tasks := able[Signaller](t.Running(name))
 	if len(tasks) == 0 {
-		return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, runtime.ErrNotStarted)
+		return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, task.ErrNotStarted)
 	}
 	for _, id := range slices.Sorted(maps.Keys(tasks)) {
 		if err := tasks[id].Signal(ctx, s); err != nil {
@@ -42,11 +42,11 @@ func signalProblem(name string, err error) error {
 	var refused *connect.SignalError
 	var later *connect.RetriableError
 	switch {
-	case errors.Is(err, runtime.ErrNoSignals):
+	case errors.Is(err, task.ErrNoSignals):
 		return problem.BadRequest("Connector %s: %v", name, err)
 	case errors.As(err, &refused):
 		return problem.BadRequest("Connector %s rejected the signal: %v", name, refused)
-	case errors.Is(err, runtime.ErrNotStarted), errors.Is(err, runtime.ErrPaused), errors.As(err, &later):
+	case errors.Is(err, task.ErrNotStarted), errors.Is(err, task.ErrPaused), errors.As(err, &later):
 		return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, err)
 	default:
 		return problem.Internal("Connector %s may or may not have received the signal: %v", name, err)

@@ -13,16 +13,16 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
-// StateReader is a task whose state can be queried; *runtime.Task is one.
+// StateReader is a task whose state can be queried; *task.Task is one.
 type StateReader interface {
 	StateSteps() []string
-	StateTables() ([]runtime.StateTable, error)
-	ReadState(ctx context.Context, q runtime.StateQuery, fn func(runtime.StateEntry) bool) error
+	StateTables() ([]taskstate.Table, error)
+	ReadState(ctx context.Context, q taskstate.Query, fn func(taskstate.Entry) bool) error
 }
 
 // StateStore describes the committed state of a transform.
@@ -44,7 +44,7 @@ type PartitionState struct {
 	StreamTime *int64 `json:"stream_time"`
 }
 
-// StateQuery selects entries of a transform; see runtime.StateQuery.
+// StateQuery selects entries of a transform; see taskstate.Query.
 type StateQuery struct {
 	Step     string
 	Key      *string
@@ -71,7 +71,7 @@ type StateEntry struct {
 
 // statePart is the state of a transform in one task partition, and the task that has it.
 type statePart struct {
-	runtime.StateTable
+	taskstate.Table
 	task   int
 	reader StateReader
 }
@@ -139,7 +139,7 @@ func (t *Tasks) stateParts(name string) (parts []statePart, open []int, err erro
 	for _, id := range slices.Sorted(maps.Keys(readers)) {
 		order = readers[id].StateSteps()
 		tables, err := readers[id].StateTables()
-		if errors.Is(err, runtime.ErrStateClosed) {
+		if errors.Is(err, taskstate.ErrClosed) {
 			continue
 		}
 		if err != nil {
@@ -205,11 +205,11 @@ func readParts(ctx context.Context, name string, parts []statePart, q StateQuery
 		if p.Step != q.Step && p.Name != q.Step || q.After != nil && p.Partition < q.After.Partition {
 			continue
 		}
-		in := runtime.StateQuery{Step: p.Step, Partition: p.Partition, Key: q.Key, From: q.From, To: q.To}
+		in := taskstate.Query{Step: p.Step, Partition: p.Partition, Key: q.Key, From: q.From, To: q.To}
 		if q.After != nil && p.Partition == q.After.Partition {
 			in.After = q.After.Position
 		}
-		err := p.reader.ReadState(ctx, in, func(e runtime.StateEntry) bool {
+		err := p.reader.ReadState(ctx, in, func(e taskstate.Entry) bool {
 			more = fn(StateEntry{Task: p.task, Cursor: StateCursor{p.Partition, e.Cursor}, Only: e.Only, JSON: entryJSON(p, &e)})
 			return more
 		})
@@ -225,9 +225,9 @@ func readParts(ctx context.Context, name string, parts []statePart, q StateQuery
 
 func readProblem(ctx context.Context, name, step string, err error) error {
 	switch {
-	case errors.Is(err, runtime.ErrStateClosed):
+	case errors.Is(err, taskstate.ErrClosed):
 		return StateClosed(name)
-	case errors.Is(err, runtime.ErrNoTime):
+	case errors.Is(err, taskstate.ErrNoTime):
 		return problem.BadRequest("Transform %s of connector %s has entries without a time: remove the query parameters from and to", step, name)
 	case errors.Is(err, state.ErrCursor):
 		return problem.BadRequest("Invalid value of query parameter after: the task has been restarted since; start again without it")
@@ -239,7 +239,7 @@ func readProblem(ctx context.Context, name, step string, err error) error {
 
 // entryJSON returns an entry as an object. The task is part of it only in the response to a query for one entry: it can
 // change with a restart, and then two exports would differ.
-func entryJSON(p statePart, e *runtime.StateEntry) []byte {
+func entryJSON(p statePart, e *taskstate.Entry) []byte {
 	members := []connect.MapEntry{connect.Member("step", connect.String(p.Step))}
 	if e.Only {
 		members = append(members, connect.Member("task", connect.Int64(int64(p.task))))

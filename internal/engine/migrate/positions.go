@@ -9,8 +9,9 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/inputs"
 	"github.com/connectd/connectd/internal/engine/replay"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 )
@@ -74,8 +75,8 @@ func (p *Plan) translate(translate connect.OffsetTranslator, id func(topic strin
 		switch {
 		case replay.IsKey(o.Connector):
 			o.Position = replay.Translate(o.Position, id, translate)
-		case runtime.IsTopicInput(o.Position.Partition):
-			o.Position = runtime.TranslateTopicInput(o.Position, translate)
+		case inputs.IsTopicInput(o.Position.Partition):
+			o.Position = inputs.Translate(o.Position, translate)
 		default:
 			var err error
 			if o.Position, err = p.translateSource(o.Connector, o.Position, translate); err != nil {
@@ -86,7 +87,7 @@ func (p *Plan) translate(translate connect.OffsetTranslator, id func(topic strin
 		if o.Offset.IsNull() {
 			continue
 		}
-		if changed := !runtime.SamePartition(before.Partition, o.Position.Partition); changed || !connect.Equal(before.Offset, o.Offset) {
+		if changed := !commit.SamePartition(before.Partition, o.Position.Partition); changed || !connect.Equal(before.Offset, o.Offset) {
 			o.Encode(changed)
 		}
 		out = append(out, o)

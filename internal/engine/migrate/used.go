@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/java/javaregex"
 )
@@ -61,7 +61,7 @@ func (p *Plan) ownerOf(ctx context.Context, topic string) (connector string, cha
 		if !state.MayBeChangelog(p.o.Group, name, topic) {
 			continue
 		}
-		group, connector, ok, err := state.Owner(ctx, runtime.Changelogs(p.o.Source), topic)
+		group, connector, ok, err := state.Owner(ctx, taskstate.Changelogs(p.o.Source), topic)
 		if err != nil {
 			return "", false, err
 		}

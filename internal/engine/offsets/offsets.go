@@ -10,8 +10,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/catalog"
+	"github.com/connectd/connectd/internal/engine/inputs"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 )
@@ -118,8 +118,8 @@ func (e *Editor) checkPositions(s topics.ConnectorState, ps []connect.Position) 
 		if p.Partition.IsNull() {
 			return problem.Internal("Partition objects cannot be null")
 		}
-		if runtime.IsTopicInput(p.Partition) {
-			if err := runtime.CheckTopicInputOffset(p); err != nil {
+		if inputs.IsTopicInput(p.Partition) {
+			if err := inputs.CheckOffset(p); err != nil {
 				return problem.BadRequest("%v", err)
 			}
 			continue

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
@@ -261,5 +261,5 @@ func (e *Editor) fenceSinks(ctx context.Context, s topics.ConnectorState) error 
 	if err != nil {
 		n = 1 // the default
 	}
-	return FenceTasks(ctx, e.Cluster, e.Catalog.Group, s.Config["name"], min(n, runtime.MaxTasks))
+	return FenceTasks(ctx, e.Cluster, e.Catalog.Group, s.Config["name"], min(n, plan.MaxTasks))
 }

@@ -10,9 +10,11 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/catalog"
+	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/inputs"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	"github.com/connectd/connectd/internal/engine/topics"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
@@ -95,7 +97,7 @@ func namesOf(steps []state.Step) []string {
 }
 
 // resetTopicInputs returns new offsets for the topics that transforms read; see
-// runtime.ResetTopicInputs.
+// inputs.Reset.
 func (e *Editor) resetTopicInputs(ctx context.Context, s topics.ConnectorState, stored []connect.Position, all bool, only string) ([]connect.Position, error) {
 	if len(catalog.Transforms(s.Config)) == 0 {
 		return nil, nil
@@ -104,8 +106,11 @@ func (e *Editor) resetTopicInputs(ctx context.Context, s topics.ConnectorState, 
 	if err != nil {
 		return nil, err
 	}
-	o := runtime.TaskOptions{Connector: s.Config["name"], Group: e.Catalog.Group, Config: resolved, Plugins: e.Catalog.Plugins}
-	ps, err := runtime.ResetTopicInputs(ctx, o, e.Cluster, stored, all, only)
+	var ps []connect.Position
+	p, err := e.Catalog.Describe(s.Config["name"], resolved)
+	if err == nil {
+		ps, err = inputs.Reset(ctx, p, e.Cluster, stored, all, only)
+	}
 	if err != nil {
 		return nil, problem.Internal("%v", hidden.HideInError(err))
 	}
@@ -115,7 +120,7 @@ func (e *Editor) resetTopicInputs(ctx context.Context, s topics.ConnectorState, 
 // withOffsets returns ps and those of more that are of other source partitions.
 func withOffsets(ps, more []connect.Position) []connect.Position {
 	for _, m := range more {
-		if !slices.ContainsFunc(ps, func(p connect.Position) bool { return runtime.SamePartition(p.Partition, m.Partition) }) {
+		if !slices.ContainsFunc(ps, func(p connect.Position) bool { return commit.SamePartition(p.Partition, m.Partition) }) {
 			ps = append(ps, m)
 		}
 	}
@@ -156,7 +161,7 @@ func (e *Editor) changelogs(ctx context.Context, s topics.ConnectorState) ([]kaf
 	for _, topic := range all {
 		mine := slices.Contains(own, topic)
 		if !mine && state.MayBeChangelog(e.Catalog.Group, name, topic) {
-			group, connector, ok, err := state.Owner(ctx, runtime.Changelogs(e.Cluster), topic)
+			group, connector, ok, err := state.Owner(ctx, taskstate.Changelogs(e.Cluster), topic)
 			if err != nil {
 				return nil, problem.Internal("Failed to read changelog %s: %v", topic, err)
 			}
@@ -187,14 +192,14 @@ func (e *Editor) resetWith(ctx context.Context, s topics.ConnectorState, ps []co
 	if err != nil {
 		return nil, nil, problem.Internal("%v", err)
 	}
-	whole := slices.ContainsFunc(stored, func(p connect.Position) bool { return runtime.IsTopicInput(p.Partition) })
+	whole := slices.ContainsFunc(stored, func(p connect.Position) bool { return inputs.IsTopicInput(p.Partition) })
 	numbers := map[int32]bool{}
 	for _, p := range ps {
-		numbers[runtime.TaskPartition(p.Partition)] = true
+		numbers[inputs.TaskPartition(p.Partition)] = true
 	}
 	for _, o := range stored {
-		moved := slices.ContainsFunc(ps, func(p connect.Position) bool { return runtime.SamePartition(p.Partition, o.Partition) })
-		if !moved && !runtime.IsTopicInput(o.Partition) && (whole || numbers[runtime.TaskPartition(o.Partition)]) {
+		moved := slices.ContainsFunc(ps, func(p connect.Position) bool { return commit.SamePartition(p.Partition, o.Partition) })
+		if !moved && !inputs.IsTopicInput(o.Partition) && (whole || numbers[inputs.TaskPartition(o.Partition)]) {
 			return nil, nil, sharedState(string(connectjson.Append(nil, o.Partition)))
 		}
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/file"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
@@ -111,7 +111,7 @@ func startLive(t *testing.T) running {
 	dir := t.TempDir()
 	w, err := worker.Start(testkit.Deadline(t), worker.Options{
 		Group: group, ID: "127.0.0.1:18083", Plugins: plugins, Cluster: cluster, Clusters: &kafka.Clusters{},
-		Settings: runtime.WorkerSettings{
+		Settings: plan.Worker{
 			Common: map[string]string{"bootstrap.servers": addr}, FlushInterval: 100 * time.Millisecond, Replication: 1,
 			Converters: map[string]string{"key.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter": "org.apache.kafka.connect.json.JsonConverter"},
 		},

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/pipeline"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -30,7 +30,7 @@ func (c *caller) status(st status.Status) status.Status {
 // taskStatus returns the status of a task as the caller may see it.
 func (c *caller) taskStatus(connector string, t status.TaskStatus) status.TaskStatus {
 	if !c.seesRecords(connector) {
-		t.Trace, t.Warnings = runtime.WithoutReason(t.Trace), withoutReasons(t.Warnings)
+		t.Trace, t.Warnings = pipeline.WithoutReason(t.Trace), withoutReasons(t.Warnings)
 	}
 	return t
 }
@@ -38,7 +38,7 @@ func (c *caller) taskStatus(connector string, t status.TaskStatus) status.TaskSt
 func withoutReasons(all []connect.Warning) []connect.Warning {
 	all = slices.Clone(all)
 	for i := range all {
-		all[i].Message = runtime.WithoutReason(all[i].Message)
+		all[i].Message = pipeline.WithoutReason(all[i].Message)
 	}
 	return all
 }
@@ -50,14 +50,14 @@ func (c *caller) summary(h *Herder, s status.Summary) status.Summary {
 	}
 	s.Warnings = slices.Clone(s.Warnings)
 	for i := range s.Warnings {
-		s.Warnings[i] = runtime.WithoutReason(s.Warnings[i])
+		s.Warnings[i] = pipeline.WithoutReason(s.Warnings[i])
 	}
 	if s.Error != "" { // it is a trace, or just the reason why a record has failed
 		st, _ := h.Statuses.Status(s.Name) // it may have been deleted meanwhile
 		if s.Advice != nil {
-			s.Advice = status.Advise(runtime.ToleranceExceeded + ": " + runtime.ReasonWithheld)
+			s.Advice = status.Advise(pipeline.ToleranceExceeded + ": " + pipeline.ReasonWithheld)
 		}
-		s.Error = cmp.Or(c.status(st).Failure(), "A record has failed: "+runtime.ReasonWithheld)
+		s.Error = cmp.Or(c.status(st).Failure(), "A record has failed: "+pipeline.ReasonWithheld)
 	}
 	return s
 }

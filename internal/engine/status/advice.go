@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/pipeline"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -50,19 +50,19 @@ var sameForAll = [][2]string{
 
 // Advise returns the advice for the trace of a failed task of connectd or Kafka Connect; nil if no record is the cause.
 func Advise(trace string) *Advice {
-	if !strings.Contains(trace, runtime.ToleranceExceeded) {
+	if !strings.Contains(trace, pipeline.ToleranceExceeded) {
 		return nil
 	}
 	a := &Advice{Text: "It stopped at a record that it cannot process, and would begin with the same record again."}
-	if strings.Contains(trace, runtime.ReasonWithheld) {
+	if strings.Contains(trace, pipeline.ReasonWithheld) {
 		return a // and with the reason, whether other records would fail
 	}
-	if strings.Contains(trace, connect.Hidden) && strings.Contains(trace, runtime.ContentHint) {
+	if strings.Contains(trace, connect.Hidden) && strings.Contains(trace, pipeline.ContentHint) {
 		a.Text += " errors.log.include.messages=true shows what is " + connect.Hidden + "."
 	}
 	others := ""
-	if i := strings.LastIndex(trace, runtime.OthersFailToo); i >= 0 {
-		others = trace[i+len(runtime.OthersFailToo):]
+	if i := strings.LastIndex(trace, pipeline.OthersFailToo); i >= 0 {
+		others = trace[i+len(pipeline.OthersFailToo):]
 	}
 	for _, known := range sameForAll {
 		if strings.Contains(trace, "\n\tat ") && strings.Contains(trace, known[0]) {
@@ -70,7 +70,7 @@ func Advise(trace string) *Advice {
 		}
 	}
 	if a.Skip = others == ""; !a.Skip {
-		a.Text += " Do not skip it. " + runtime.OthersFailToo + others + "."
+		a.Text += " Do not skip it. " + pipeline.OthersFailToo + others + "."
 	}
 	return a
 }

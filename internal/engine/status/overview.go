@@ -10,7 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/pipeline"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -118,7 +118,7 @@ func (r *Reporter) summary(name string, s topics.ConnectorState, a metrics.Activ
 		out.Warnings = append(out.Warnings, warning.Message)
 	}
 	slices.Sort(out.Warnings)
-	if !strings.HasPrefix(failure, TraceClass+runtime.ToleranceExceeded) || out.Error == "" {
+	if !strings.HasPrefix(failure, TraceClass+pipeline.ToleranceExceeded) || out.Error == "" {
 		out.Error = cmp.Or(strings.TrimPrefix(failure, TraceClass), out.Error)
 	}
 	return out

@@ -7,8 +7,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 )
 
 // Pipeline is the response of GET /connectd/v1/connectors/{name}/pipeline.
@@ -116,7 +116,7 @@ func (r *Reporter) Pipeline(name string) (Pipeline, error) {
 	if err != nil {
 		return Pipeline{}, err
 	}
-	plans, err := runtime.Explain(runtime.TaskOptions{Connector: name, Group: r.Catalog.Group, Config: resolved, Plugins: r.Catalog.Plugins, Offline: true})
+	described, err := r.Catalog.Describe(name, resolved)
 	if err != nil {
 		return Pipeline{}, problem.Internal("Cannot describe connector %s: %v", name, hidden.HideInError(err))
 	}
@@ -124,8 +124,8 @@ func (r *Reporter) Pipeline(name string) (Pipeline, error) {
 		Topics: r.Catalog.ActiveTopics(r.Statuses, name), Steps: []Step{}, DeadLetterQueue: s.Config["errors.deadletterqueue.topic.name"],
 		Activity: r.Activity(name),
 	}
-	out.From, out.To = runtime.Endpoints(r.Catalog.Plugins, r.Catalog.Masker().For(s.Config).Config(s.Config))
-	for _, p := range plans {
+	out.From, out.To = plan.Endpoints(r.Catalog.Plugins, r.Catalog.Masker().For(s.Config).Config(s.Config))
+	for _, p := range described.Explain() {
 		out.Steps = append(out.Steps, Step{
 			Name: p.Alias, Type: connect.SimpleName(p.Type), Text: hidden.Hide(p.Text), Changelog: p.Changelog,
 			Reads: slices.Clone(p.Reads), Tables: slices.Clone(p.Tables), Repartition: p.Repartition, Partitions: p.Partitions,

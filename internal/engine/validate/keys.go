@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 )
 
 // Settings whose defaults depend on the plugins and the worker, as in Kafka Connect.
@@ -20,7 +20,7 @@ const (
 // follow. ok is false for an unknown plugin.
 func PluginKeys(p *connect.Plugins, name string) (keys []connect.ConfigKey, ok bool) {
 	if kind, info := FindConnector(p, name); info != nil {
-		framework := slices.Clone(runtime.ConnectorKeys(kind).Keys())
+		framework := slices.Clone(plan.ConnectorKeys(kind).Keys())
 		versioned(framework, connectorVersion, info.Version)
 		return append(slices.Clone(info.Config.Keys()), framework...), true
 	}
@@ -66,7 +66,7 @@ func defaulted(keys []connect.ConfigKey, name, def string, recommended []string)
 // frameworkKeys returns the framework's settings with the worker's converters as defaults and its
 // plugins as recommended values.
 func (v *validation) frameworkKeys(kind connect.PluginKind, info *connect.PluginInfo) []connect.ConfigKey {
-	keys := topicsFirst(slices.Clone(runtime.ConnectorKeys(kind).Keys()))
+	keys := topicsFirst(slices.Clone(plan.ConnectorKeys(kind).Keys()))
 	versioned(keys, connectorVersion, info.Version)
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
 		headers := key == "header.converter"
@@ -154,7 +154,7 @@ func partKeys(framework []connect.ConfigKey, prefix, what, alias string, info *c
 
 // isOurs returns 1 for framework settings of transforms that Kafka Connect does not have, otherwise 0.
 func isOurs(name string) int {
-	if name == "state.name" || name == runtime.StateMissing {
+	if name == "state.name" || name == plan.StateMissing {
 		return 1
 	}
 	return 0

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 )
 
 // chain checks the transforms and predicates that the configuration names.
@@ -21,7 +21,7 @@ func (v *validation) chain() {
 		if p := plugins.Transform(v.props[prefix+"type"]); p != nil {
 			info = &p.PluginInfo
 		}
-		v.part(info, prefix, partKeys(runtime.TransformKeys(alias), prefix, "Transformation", alias, info, transformClasses(plugins)), transformNames(plugins))
+		v.part(info, prefix, partKeys(plan.TransformKeys(alias), prefix, "Transformation", alias, info, transformClasses(plugins)), transformNames(plugins))
 		if info != nil {
 			v.checkPredicate(prefix)
 		}
@@ -32,7 +32,7 @@ func (v *validation) chain() {
 		if p := plugins.Predicate(v.props[prefix+"type"]); p != nil {
 			info = &p.PluginInfo
 		}
-		v.part(info, prefix, partKeys(runtime.PredicateKeys(alias), prefix, "Predicate", alias, info, predicateClasses(plugins)), predicateNames(plugins))
+		v.part(info, prefix, partKeys(plan.PredicateKeys(alias), prefix, "Predicate", alias, info, predicateClasses(plugins)), predicateNames(plugins))
 	}
 }
 
@@ -181,15 +181,15 @@ func (v *validation) topicCreation(kind connect.PluginKind) {
 	if kind != connect.KindSource || len(connect.WithPrefix(v.props, "topic.creation.")) == 0 {
 		return
 	}
-	groups, listed := runtime.CreationGroups(v.props)
+	groups, listed := plan.CreationGroups(v.props)
 	if listed {
 		v.ignore("topic.creation.groups", "topic.creation.groups contains the group default, which always exists: remove it")
 	}
-	if runtime.Oversized(groups) != "" {
+	if plan.Oversized(groups) != "" {
 		return // reported as an error of topic.creation.groups
 	}
 	for _, group := range append(groups, "default") {
-		keys := runtime.TopicCreationKeys(group)
+		keys := plan.TopicCreationKeys(group)
 		v.declare(v.props, keys, "", true)
 		s := scope{prefix: "topic.creation." + group + "."} // also the prefix of topic settings
 		for _, k := range keys {
@@ -203,7 +203,7 @@ func (v *validation) topicCreation(kind connect.PluginKind) {
 // error of the setting.
 func aliases(names string) []string {
 	all := list(names)
-	if runtime.Oversized(all) != "" {
+	if plan.Oversized(all) != "" {
 		return nil
 	}
 	var out []string

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/java/javatext"
 )
@@ -110,7 +110,7 @@ func (o *Validator) check(props map[string]string, pending map[string]bool) (*Co
 	if !v.failed() {
 		v.task()
 	}
-	v.warnUnknown(append(runtime.ConnectorKeys(kind).Spellings(), info.Config.Spellings()...), info.Prefixes)
+	v.warnUnknown(append(plan.ConnectorKeys(kind).Spellings(), info.Config.Spellings()...), info.Prefixes)
 	for _, c := range v.infos.Configs {
 		v.infos.ErrorCount += len(c.Value.Errors)
 	}
@@ -278,7 +278,7 @@ func (v *validation) checkFramework(kind connect.PluginKind) {
 		i := v.index["name"]
 		v.infos.Configs[i].Value.Errors = []string{"Invalid value  for configuration name: String may not be empty"}
 	}
-	v.addErrors(runtime.CheckRules(kind, v.props), "")
+	v.addErrors(plan.CheckRules(kind, v.props), "")
 }
 
 // Describe describes settings for GET /connector-plugins/{plugin}/config.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/testkit"
@@ -24,7 +24,7 @@ var testConverters = map[string]string{"key.converter": "StringConverter", "valu
 
 // validator returns the validator of a worker with these plugins.
 func validator(plugins *connect.Plugins, policy OverridePolicy) *Validator {
-	return &Validator{Plugins: plugins, Override: policy, Settings: runtime.WorkerSettings{Converters: testConverters}}
+	return &Validator{Plugins: plugins, Override: policy, Settings: plan.Worker{Converters: testConverters}}
 }
 
 // checked returns the errors and warnings of a configuration.

@@ -7,15 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/metrics"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/kafka"
 )
 
 // MostKeys limits the number of settings of a connector.
@@ -36,7 +35,7 @@ type Validator struct {
 	Providers secrets.Providers
 	Elsewhere bool
 	// Settings are the worker settings, which are defaults for those of the connector.
-	Settings runtime.WorkerSettings
+	Settings plan.Worker
 	// Group is group.id, which sinks cannot use as their consumer group; "" disables the check.
 	Group string
 }
@@ -97,12 +96,13 @@ func (i *ConfigInfos) Declares(key string) bool {
 
 // task creates a task as the worker does, and adds its errors.
 func (v *validation) task() {
-	m := &metrics.Task{}
-	_, err := runtime.NewTask(runtime.TaskOptions{
-		Connector: v.props["name"], Group: v.Group, Config: v.props, Plugins: v.Plugins, Clusters: &kafka.Clusters{}, Worker: v.Settings, Metrics: m, Offline: true,
-	})
-	for _, w := range m.Warnings() {
-		if w.Kind != runtime.PlaceholderUnresolved { // Validate has a better message
+	warnings := connect.NewWarnings(slog.New(slog.DiscardHandler))
+	p, err := plan.Build(plan.Options{Connector: v.props["name"], Group: v.Group, Config: v.props, Plugins: v.Plugins, Worker: v.Settings, Warnings: warnings, Purpose: plan.ToValidate})
+	if err == nil {
+		p.Close()
+	}
+	for _, w := range warnings.List() {
+		if w.Kind != plan.PlaceholderUnresolved { // Validate has a better message
 			v.infos.Warnings = append(v.infos.Warnings, w.Message)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/control"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/trace"
@@ -37,7 +37,7 @@ type connector struct {
 	// runners are those of the tasks, for requests to them.
 	runners map[int]any
 	taps    *trace.Taps
-	memory  runtime.Memory // of the tasks
+	memory  control.Memory // of the tasks
 	pokes   chan struct{}
 	ends    chan taskEnd
 	// removed is closed, and replaced, when the connector has been deleted and all of its tasks

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/commit"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -156,7 +157,7 @@ func TestTaskMayNotWriteAfterALostSession(t *testing.T) {
 	w := s.start(t)
 	create(t, w, "c", source())
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
-	var o runtime.TaskOptions
+	var o enginetask.Options
 	s.world.set(func() { o = s.world.runs["c-0"][0].o })
 	ctx := testkit.Deadline(t)
 	testkit.Must(t, o.Confirm(ctx))
@@ -171,7 +172,7 @@ func TestTaskMayNotWriteAfterALostSession(t *testing.T) {
 	cancel()
 	testkit.Must(t, o.MayWrite(canceled)) // it does not ask the brokers
 	after(func() { testkit.Must(t, s.cluster.RemoveMember(ctx, s.o.Group, "one")) })
-	if err := o.MayWrite(ctx); !errors.Is(err, runtime.ErrFenced) {
+	if err := o.MayWrite(ctx); !errors.Is(err, commit.ErrFenced) {
 		t.Errorf("MayWrite = %v", err)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/offsets"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 )
@@ -157,7 +157,7 @@ func (c *connector) taskConfigs() ([]map[string]string, error) {
 	if c.w.catalog.Type(c.config) == catalog.Sink {
 		kind = connect.KindSink
 	}
-	framework, errs := runtime.ConnectorKeys(kind).Parse(c.resolved)
+	framework, errs := plan.ConnectorKeys(kind).Parse(c.resolved)
 	if len(errs) > 0 {
 		return nil, errs
 	}

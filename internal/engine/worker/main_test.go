@@ -20,9 +20,11 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/state/taskstate"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
@@ -130,7 +132,7 @@ func (f *fakeConnector) Stop(context.Context) error { return nil }
 type fakeTask struct {
 	w    *world
 	name string
-	o    runtime.TaskOptions
+	o    enginetask.Options
 
 	mu      sync.Mutex
 	paused  bool
@@ -175,16 +177,16 @@ func (t *fakeTask) Run(ctx context.Context) error {
 func (t *fakeTask) StateSteps() []string { return []string{"sum", "total"} }
 
 // StateTables returns the task partition with the number of the task.
-func (t *fakeTask) StateTables() ([]runtime.StateTable, error) {
+func (t *fakeTask) StateTables() ([]taskstate.Table, error) {
 	t.w.mu.Lock()
 	defer t.w.mu.Unlock()
 	if t.w.states == nil {
-		return nil, runtime.ErrStateClosed
+		return nil, taskstate.ErrClosed
 	}
-	return []runtime.StateTable{{Stats: state.Stats{Step: "sum", Topic: "log", Partition: int32(t.o.Task), Entries: -1, StreamTime: 5}, Name: "total", Class: "a.b.Sum"}}, nil
+	return []taskstate.Table{{Stats: state.Stats{Step: "sum", Topic: "log", Partition: int32(t.o.Task), Entries: -1, StreamTime: 5}, Name: "total", Class: "a.b.Sum"}}, nil
 }
 
-func (t *fakeTask) ReadState(_ context.Context, q runtime.StateQuery, fn func(runtime.StateEntry) bool) error {
+func (t *fakeTask) ReadState(_ context.Context, q taskstate.Query, fn func(taskstate.Entry) bool) error {
 	t.w.mu.Lock()
 	defer t.w.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(t.w.states)) {
@@ -193,7 +195,7 @@ func (t *fakeTask) ReadState(_ context.Context, q runtime.StateQuery, fn func(ru
 			continue
 		}
 		e := connect.StateEntry{Key: connect.String(key), Members: []connect.MapEntry{connect.Member("value", connect.String(t.w.states[id]))}}
-		if !fn(runtime.StateEntry{StateEntry: e, Cursor: []byte(key), Only: q.Key != nil}) {
+		if !fn(taskstate.Entry{StateEntry: e, Cursor: []byte(key), Only: q.Key != nil}) {
 			break
 		}
 	}
@@ -211,7 +213,7 @@ func (t *fakeTask) Signal(_ context.Context, s connect.Signal) error {
 func (t *fakeTask) Pause()  { t.set(&t.paused, true) }
 func (t *fakeTask) Resume() { t.set(&t.paused, false) }
 
-func (w *world) newTask(o runtime.TaskOptions) (TaskRunner, error) {
+func (w *world) newTask(o enginetask.Options) (TaskRunner, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t := &fakeTask{w: w, name: fmt.Sprintf("%s-%d", o.Connector, o.Task), o: o}
@@ -243,7 +245,7 @@ func newSetting(t *testing.T) *setting {
 		return topics.Options{Cluster: c, Topic: brokertest.Topic(t, kind), Partitions: n, Replication: 1}
 	}
 	return &setting{cluster: c, world: w, o: Options{
-		Group: group, ID: "w:8083", Plugins: w.plugins(), Settings: runtime.WorkerSettings{Common: map[string]string{"bootstrap.servers": addr}, Converters: testConverters},
+		Group: group, ID: "w:8083", Plugins: w.plugins(), Settings: plan.Worker{Common: map[string]string{"bootstrap.servers": addr}, Converters: testConverters},
 		Cluster: c, Clusters: &kafka.Clusters{}, Config: topics.ConfigOptions{Options: topic("configs", 1), TransactionalID: "connect-cluster-" + group},
 		Offsets: topic("offsets", 5), Status: topic("status", 5), StateDir: t.TempDir(), Providers: secrets.Providers{}, Tracking: true, TrackingReset: true,
 		GracefulStop: 2 * time.Second, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), NewTask: w.newTask,

@@ -8,16 +8,18 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/control"
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/status"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
-// TaskRunner is a task; *runtime.Task implements it.
+// TaskRunner is a task; *enginetask.Task implements it.
 type TaskRunner interface {
 	Run(ctx context.Context) error
 	Pause()
@@ -54,8 +56,10 @@ type Options struct {
 	// Group is group.id; ID is host:port of the advertised REST address.
 	Group, ID string
 	Plugins   *connect.Plugins
-	Settings  runtime.WorkerSettings
-	Cluster   *kafka.Cluster
+	Settings  plan.Worker
+	// Memory limits all connectors together; nil for no limit.
+	Memory  *control.WorkerMemory
+	Cluster *kafka.Cluster
 	// Clusters is the connection pool shared by all tasks.
 	Clusters *kafka.Clusters
 	Config   topics.ConfigOptions
@@ -89,6 +93,6 @@ type Options struct {
 	Log      *slog.Logger
 	Now      func() time.Time
 	Crash    func(point string)
-	// NewTask creates tasks; the default is runtime.NewTask.
-	NewTask func(runtime.TaskOptions) (TaskRunner, error)
+	// NewTask creates tasks; the default is enginetask.New.
+	NewTask func(enginetask.Options) (TaskRunner, error)
 }

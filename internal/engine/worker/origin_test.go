@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/runtime"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -18,7 +18,7 @@ func TestTopicsOfAnOriginOutliveItsConnectors(t *testing.T) {
 	earlier := func(name, origin, topic string) (found []string) {
 		create(t, w, name, source("file", origin))
 		eventuallyStates(t, w, name, "RUNNING 0:RUNNING")
-		var o runtime.TaskOptions
+		var o enginetask.Options
 		s.world.set(func() { runs := s.world.runs[name+"-0"]; o = runs[len(runs)-1].o })
 		found = o.EarlierTopics()
 		o.OnTopic(topic)

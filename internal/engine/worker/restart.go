@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -33,10 +33,10 @@ func (c *connector) restartRule() restartRule {
 	}
 	return restartRule{
 		pauses: backoff.Policy{
-			Initial: time.Duration(number(runtime.RestartBackoff, 1000)) * time.Millisecond,
-			Max:     time.Duration(number(runtime.RestartBackoffMax, 300_000)) * time.Millisecond,
+			Initial: time.Duration(number(plan.RestartBackoff, 1000)) * time.Millisecond,
+			Max:     time.Duration(number(plan.RestartBackoffMax, 300_000)) * time.Millisecond,
 		},
-		tries: int(number(runtime.RestartMaxAttempts, -1)), forRecord: int(number(runtime.RestartRecordMaxAttempts, 0)),
+		tries: int(number(plan.RestartMaxAttempts, -1)), forRecord: int(number(plan.RestartRecordMaxAttempts, 0)),
 	}
 }
 

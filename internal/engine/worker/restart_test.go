@@ -15,7 +15,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/pipeline"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
@@ -86,7 +88,7 @@ func TestFailedTasksAreRestarted(t *testing.T) {
 // A worker that was suspended may have fenced the task before it noticed that it is no longer a member of the group.
 func TestFencedTaskIsRestarted(t *testing.T) {
 	s := newSetting(t)
-	s.world.failTimes(2, fmt.Errorf("commit: %w", runtime.ErrFenced))
+	s.world.failTimes(2, fmt.Errorf("commit: %w", commit.ErrFenced))
 	w := s.start(t)
 	create(t, w, "c", source())
 	testkit.Eventually(t, "the third run succeeds", func() bool { return s.world.runsOf("c-0") == 3 })
@@ -94,7 +96,7 @@ func TestFencedTaskIsRestarted(t *testing.T) {
 }
 
 func TestFailuresWithoutAutomaticRestart(t *testing.T) {
-	record := &runtime.RecordError{Connector: "c", Stage: connect.StageTransformation, Class: "X", Position: "line 6", Text: "FAIL HERE", Err: errors.New("bad")}
+	record := &pipeline.RecordError{Connector: "c", Stage: connect.StageTransformation, Class: "X", Position: "line 6", Text: "FAIL HERE", Err: errors.New("bad")}
 	cases := []struct {
 		name   string
 		err    error
@@ -102,9 +104,9 @@ func TestFailuresWithoutAutomaticRestart(t *testing.T) {
 		runs   int
 	}{
 		{"a record error", record, nil, 1},
-		{"a record error with one restart", fmt.Errorf("wrapped: %w", record), []string{runtime.RestartRecordMaxAttempts, "1"}, 2},
-		{"no restarts", errors.New("x"), []string{runtime.RestartMaxAttempts, "0"}, 1},
-		{"two restarts", errors.New("x"), []string{runtime.RestartMaxAttempts, "2"}, 3},
+		{"a record error with one restart", fmt.Errorf("wrapped: %w", record), []string{plan.RestartRecordMaxAttempts, "1"}, 2},
+		{"no restarts", errors.New("x"), []string{plan.RestartMaxAttempts, "0"}, 1},
+		{"two restarts", errors.New("x"), []string{plan.RestartMaxAttempts, "2"}, 3},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -141,7 +143,7 @@ func TestSlowFailuresAreCounted(t *testing.T) {
 				return errors.New("timed out")
 			}
 			w := s.start(t)
-			create(t, w, "c", source(runtime.RestartMaxAttempts, "2"))
+			create(t, w, "c", source(plan.RestartMaxAttempts, "2"))
 			if c.waits {
 				testkit.Eventually(t, "the task stays FAILED after two restarts", func() bool {
 					st, err := w.Statuses.Status("c")
@@ -160,7 +162,7 @@ func TestStatusHasTheNextRestart(t *testing.T) {
 	s.o.Now = func() time.Time { return now }
 	s.world.failTimes(1, errors.New("x"))
 	w := s.start(t)
-	create(t, w, "c", source(runtime.RestartBackoff, "60000"))
+	create(t, w, "c", source(plan.RestartBackoff, "60000"))
 	eventuallyStates(t, w, "c", "RUNNING 0:FAILED")
 	if st, _ := w.Statuses.Status("c"); st.Tasks[0].Restarts != 1 || st.Tasks[0].NextRestart != now.Add(time.Minute).UnixMilli() {
 		t.Errorf("the status is %+v", st.Tasks[0])
@@ -193,7 +195,7 @@ func TestFailedConnectorIsReportedAndCanBeFixed(t *testing.T) {
 	s := newSetting(t)
 	s.world.start = func(string) error { return errors.New("no such server") }
 	w := s.start(t)
-	create(t, w, "c", source(runtime.RestartMaxAttempts, "0"))
+	create(t, w, "c", source(plan.RestartMaxAttempts, "0"))
 	eventuallyStates(t, w, "c", "FAILED")
 	if st, _ := w.Statuses.Status("c"); !strings.Contains(st.Connector.Trace, "no such server") {
 		t.Errorf("the trace is %q", st.Connector.Trace)
@@ -223,7 +225,7 @@ func TestConnectorWithUnknownClassFails(t *testing.T) {
 func TestConnectorFailureStopsItsTasks(t *testing.T) {
 	s := newSetting(t)
 	w := s.start(t)
-	create(t, w, "c", source(runtime.RestartMaxAttempts, "0"))
+	create(t, w, "c", source(plan.RestartMaxAttempts, "0"))
 	eventuallyStates(t, w, "c", "RUNNING 0:RUNNING")
 	s.world.instance("c").c.Fail(errors.New("the watcher broke"))
 	testkit.Eventually(t, "the connector is FAILED", func() bool { return strings.HasPrefix(states(w, "c"), "FAILED") })
@@ -258,7 +260,7 @@ func TestRestarts(t *testing.T) {
 				return nil
 			}
 			w := s.start(t)
-			create(t, w, "c", source("tasks.max", "2", runtime.RestartMaxAttempts, "0"))
+			create(t, w, "c", source("tasks.max", "2", plan.RestartMaxAttempts, "0"))
 			eventuallyStates(t, w, "c", "RUNNING 0:RUNNING 1:FAILED")
 			before := s.world.instance("c")
 			st, err := w.Connectors.Restart(testkit.Deadline(t), topics.Restart{Connector: "c", IncludeTasks: c.tasks, OnlyFailed: c.onlyFailed})

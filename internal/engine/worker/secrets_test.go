@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
@@ -97,7 +97,7 @@ func TestSecretsAreNotInTraces(t *testing.T) {
 	}
 	w := s.start(t)
 	config := func() map[string]string {
-		return source("file", "${p:x}", "pass", "my-s3cret", runtime.RestartMaxAttempts, "0")
+		return source("file", "${p:x}", "pass", "my-s3cret", plan.RestartMaxAttempts, "0")
 	}
 	create(t, w, "c", config())
 	create(t, w, "bad", config())
@@ -150,7 +150,7 @@ func TestResponsesContainNoSecrets(t *testing.T) {
 	w := s.start(t)
 	ctx := testkit.Deadline(t)
 	config := source("name", "c", "pass", "own-s3cret", "db_pass", "any-s3cret", "file", "http://me:url-s3cret@host,http://me:2nd-s3cret@host", "api_key", "key-s3cret", "more", "${p:x}",
-		runtime.RestartMaxAttempts, "0")
+		plan.RestartMaxAttempts, "0")
 	info, err := w.Connectors.Create(ctx, "c", maps.Clone(config), "")
 	testkit.Must(t, err)
 	hidden(t, "the response to POST", info)

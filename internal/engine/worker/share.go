@@ -9,8 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/commit"
 	"github.com/connectd/connectd/internal/engine/group"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -187,7 +188,7 @@ func (w *Worker) hasLocked(name string, task int) bool {
 		return w.share.Tasks.Has(name, task)
 	}
 	s, _ := w.config.Connector(name)
-	label := s.Config[runtime.WorkerAffinity]
+	label := s.Config[plan.WorkerAffinity]
 	return label == "" || slices.Contains(w.o.Membership.Labels, label)
 }
 
@@ -208,7 +209,7 @@ func (w *Worker) jobs() []group.Job {
 			continue
 		}
 		last := w.status.Tasks(name)
-		out = append(out, group.Job{Connector: name, Tasks: len(s.Tasks), Label: s.Config[runtime.WorkerAffinity], Last: func(task int) string { return last[task].WorkerID }, Homes: w.homes(s)})
+		out = append(out, group.Job{Connector: name, Tasks: len(s.Tasks), Label: s.Config[plan.WorkerAffinity], Last: func(task int) string { return last[task].WorkerID }, Homes: w.homes(s)})
 		assigned[name] = len(s.Tasks)
 	}
 	w.mu.Lock()
@@ -282,7 +283,7 @@ func (w *Worker) setLive(c *connector, task int, runs bool) {
 }
 
 // errNotCurrent means that a task must not run here: another worker has it, or its configuration has been replaced.
-var errNotCurrent = fmt.Errorf("the task is assigned to another worker, or has been reconfigured: %w", runtime.ErrFenced)
+var errNotCurrent = fmt.Errorf("the task is assigned to another worker, or has been reconfigured: %w", commit.ErrFenced)
 
 // confirm returns nil if a task is to run here with this version of its configuration. It waits until this worker knows
 // its present share and the end of the config topic. A task calls it after it has fenced its predecessor: a later change
@@ -326,7 +327,7 @@ func (w *Worker) fence(name string, task int, version int64) (confirm, mayWrite 
 	return confirm, func(ctx context.Context) error {
 		err := lease.Check(ctx)
 		if errors.Is(err, group.ErrInterrupted) {
-			return fmt.Errorf("%w: %w", runtime.ErrFenced, err)
+			return fmt.Errorf("%w: %w", commit.ErrFenced, err)
 		}
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -32,10 +32,10 @@ func TestSignal(t *testing.T) {
 		status int
 		says   string
 	}{
-		{runtime.ErrNoSignals, 400, "Connector c: the connector does not support signals"},
+		{enginetask.ErrNoSignals, 400, "Connector c: the connector does not support signals"},
 		{fmt.Errorf("wrapped: %w", &connect.SignalError{Reason: "did you mean log?"}), 400, "rejected the signal: did you mean log?"},
-		{runtime.ErrNotStarted, 409, "cannot receive signals at the moment: the task is not running"},
-		{runtime.ErrPaused, 409, "cannot receive signals at the moment: the connector is paused"},
+		{enginetask.ErrNotStarted, 409, "cannot receive signals at the moment: the task is not running"},
+		{enginetask.ErrPaused, 409, "cannot receive signals at the moment: the connector is paused"},
 		{connect.Retriable(errors.New("too early")), 409, "cannot receive signals at the moment: too early"},
 		{context.DeadlineExceeded, 500, "may or may not have received the signal"},
 	} {

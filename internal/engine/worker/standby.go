@@ -13,8 +13,9 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
 )
@@ -25,7 +26,7 @@ const standbyInterval = 5 * time.Second
 // homes returns the workers that keep the state of a connector: one more than its standby replicas, so that there are enough
 // if one of them runs the tasks. All workers of a group compute the same ones; nil if there are no standby replicas.
 func (w *Worker) homes(s topics.ConnectorState) []string {
-	replicas, err := strconv.Atoi(s.Config[runtime.StandbyReplicas])
+	replicas, err := strconv.Atoi(s.Config[plan.StandbyReplicas])
 	if err != nil || replicas <= 0 {
 		return nil
 	}
@@ -102,7 +103,7 @@ func (w *Worker) refreshStandby(ctx context.Context, s topics.ConnectorState, en
 				continue
 			}
 			err = state.Refresh(ctx, state.Options{
-				Group: w.o.Group, Connector: name, Steps: []state.Step{step}, Partitions: []int32{p}, Changelog: runtime.Changelogs(w.o.Cluster),
+				Group: w.o.Group, Connector: name, Steps: []state.Step{step}, Partitions: []int32{p}, Changelog: taskstate.Changelogs(w.o.Cluster),
 				Kind: state.Kind(cmp.Or(s.Config["state.store"], string(state.Memory))), Dir: filepath.Join(w.o.StateDir, stateName(name)), Now: w.o.Now, Log: w.log, Warnings: w.warningsOf(name),
 			})
 			if errors.Is(err, state.ErrInUse) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/commit"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -120,7 +120,7 @@ func TestFencedTaskDoesNotOverwriteTheNewStatus(t *testing.T) {
 	s.world.run = func(ctx context.Context, _ string) error {
 		select {
 		case <-lost:
-			return fmt.Errorf("commit: %w", runtime.ErrFenced)
+			return fmt.Errorf("commit: %w", commit.ErrFenced)
 		case <-ctx.Done():
 			return nil
 		}

@@ -15,7 +15,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/pipeline"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -104,10 +106,10 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 		return nil, lost
 	}
 	up := t.up
-	o := runtime.TaskOptions{
+	o := enginetask.Options{
 		Connector: c.name, Task: t.id, Tasks: c.set.tasks, Group: c.w.o.Group, Config: c.set.resolved, TaskConfig: resolved, Plugins: c.w.o.Plugins, Clusters: c.w.o.Clusters,
 		Worker: c.w.o.Settings, Offsets: offsetStore{c.w.offsets}, StateDir: filepath.Join(c.w.o.StateDir, stateName(c.name)),
-		Log: c.w.o.Log, Redact: c.hidden().Hide, Now: c.w.o.Now, Crash: c.w.o.Crash, Taps: c.taps, Memory: &c.memory, OnTopic: func(topic string) { c.useTopic(topic, t.id) }, OnRunning: func() {
+		Log: c.w.o.Log, Redact: c.hidden().Hide, Now: c.w.o.Now, Crash: c.w.o.Crash, Taps: c.taps, Memory: &c.memory, WorkerMemory: c.w.o.Memory, OnTopic: func(topic string) { c.useTopic(topic, t.id) }, OnRunning: func() {
 			c.warnings.Clear(warnRestarting, taskKey(t.id))
 			up.Store(true)
 			c.poke()
@@ -147,7 +149,7 @@ func (c *connector) useTopic(topic string, id int) {
 }
 
 // trackOrigin lets a source with an origin record its topics under that too, and read those of its predecessors.
-func (c *connector) trackOrigin(o *runtime.TaskOptions) {
+func (c *connector) trackOrigin(o *enginetask.Options) {
 	p := o.Plugins.Source(o.Config["connector.class"])
 	if p == nil || p.OriginKey == "" {
 		return
@@ -223,7 +225,7 @@ func (c *connector) taskEnded(e taskEnd) {
 	if e.err == nil {
 		e.err = errors.New("the task ended unexpectedly")
 	}
-	t.fenced = errors.Is(e.err, runtime.ErrFenced)
+	t.fenced = errors.Is(e.err, commit.ErrFenced)
 	if t.fenced && (c.replaced(t) || c.regains(t)) {
 		c.drop(t.id)
 		return
@@ -236,7 +238,7 @@ func (c *connector) taskEnded(e taskEnd) {
 	if now.Sub(t.began) > rule.pauses.Max {
 		t.back = backoff.Retries{} // it was running well; a slow failure, such as a timeout, does not count
 	}
-	var record *runtime.RecordError
+	var record *pipeline.RecordError
 	t.retryAt = rule.next(&t.back, now, errors.As(e.err, &record) || errors.Is(e.err, connect.ErrResourceInUse))
 	c.writeTaskStatus(t)
 }
@@ -283,11 +285,11 @@ func (c *connector) setPaused(paused bool) {
 type offsetStore struct{ *topics.Offsets }
 
 // Records converts the result of topics.Offsets.Records.
-func (s offsetStore) Records(connector string, ps []connect.Position) ([]runtime.OffsetRecord, error) {
+func (s offsetStore) Records(connector string, ps []connect.Position) ([]commit.OffsetRecord, error) {
 	rs, err := s.Offsets.Records(connector, ps)
-	out := make([]runtime.OffsetRecord, len(rs))
+	out := make([]commit.OffsetRecord, len(rs))
 	for i, r := range rs {
-		out[i] = runtime.OffsetRecord(r)
+		out[i] = commit.OffsetRecord(r)
 	}
 	return out, err
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/catalog"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
 
@@ -24,7 +24,7 @@ type taskSet struct {
 	config   map[string]string
 	resolved map[string]string // config with placeholders resolved
 	ignored  []connect.Warning // settings that have no effect; task 0 reports them
-	worked   *atomic.Bool      // see runtime.TaskOptions
+	worked   *atomic.Bool      // see enginetask.Options
 	err      error             // why placeholders could not be resolved
 }
 
@@ -90,8 +90,8 @@ func (c *connector) markLost(s topics.ConnectorState) {
 			continue
 		}
 		lost := topics.InstanceStatus{State: topics.StateUnassigned, WorkerID: st.WorkerID, Generation: st.Generation}
-		if label := s.Config[runtime.WorkerAffinity]; !c.w.hasLabel(label) {
-			lost.Trace = fmt.Sprintf("No worker of the group has the label %q: start one with %s in worker.labels, or change %s of the connector.", label, label, runtime.WorkerAffinity)
+		if label := s.Config[plan.WorkerAffinity]; !c.w.hasLabel(label) {
+			lost.Trace = fmt.Sprintf("No worker of the group has the label %q: start one with %s in worker.labels, or change %s of the connector.", label, label, plan.WorkerAffinity)
 		}
 		if st != lost { // the next worker may have started the task already
 			c.putTaskSafely(id, lost)

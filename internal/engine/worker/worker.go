@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/group"
 	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 )
@@ -60,7 +60,7 @@ func newWorker(o Options) *Worker {
 		o.Now = time.Now
 	}
 	if o.NewTask == nil {
-		o.NewTask = func(t runtime.TaskOptions) (TaskRunner, error) { return runtime.NewTask(t) }
+		o.NewTask = func(t enginetask.Options) (TaskRunner, error) { return enginetask.New(t) }
 	}
 	return &Worker{
 		o: o, log: o.Log.With("component", "worker"), connectors: map[string]*connector{}, known: map[string]bool{}, strangers: map[string]bool{},

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/runtime"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/test/differences"
@@ -34,7 +34,7 @@ func TestValidationMatchesDebezium(t *testing.T) {
 		t.Fatal(err)
 	}
 	check := validate.Validator{Plugins: &connect.Plugins{Sources: []connect.SourcePlugin{{PluginInfo: PluginInfo()}}, Converters: format.Plugins()},
-		Settings: runtime.WorkerSettings{Converters: map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter"}}}
+		Settings: plan.Worker{Converters: map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter"}}}
 	for _, line := range bytes.Split(bytes.TrimSpace(data), []byte("\n")) {
 		var want struct {
 			Name        string
