@@ -101,6 +101,7 @@ var mayNot = []struct {
 	{[]string{"daemon"}, []string{"connectors/", "transforms", "cmd/"}},
 	{[]string{"internal/kafka", "internal/format", "internal/expr", "internal/broker", "internal/java", "internal/debezium", "internal/registry"}, []string{"internal/engine/"}},
 	{[]string{"internal/engine/state", "internal/engine/metrics"}, []string{"internal/engine/runtime", "internal/engine/worker", "internal/engine/rest", "internal/engine/topics"}},
+	{[]string{"internal/engine/state/changelog/", "internal/engine/state/extsort/"}, []string{"internal/"}},
 	{[]string{"internal/engine/runtime"}, []string{"internal/engine/worker", "internal/engine/rest", "internal/broker"}},
 	{[]string{"internal/engine/topics"}, []string{"internal/engine/runtime", "internal/engine/worker", "internal/engine/rest", "internal/broker"}},
 }

@@ -3,10 +3,11 @@
 package state
 
 import (
-	"bytes"
-	"errors"
 	"iter"
 	"sync/atomic"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // Batch is the set of state changes of one transaction. It is immutable: the committer reads it while the
@@ -20,36 +21,24 @@ type Batch struct {
 // tableChanges are the changes of a batch in one table.
 type tableChanges struct {
 	table      *Table
-	overlay    *overlay
-	checkpoint checkpoint // after the batch
-	last       int64      // the offset of its last changelog record; -1 if unknown
+	overlay    *layer.Overlay
+	checkpoint changelog.Checkpoint // after the batch
+	last       int64                // the offset of its last changelog record; -1 if unknown
 }
 
 // Changes are the changes of a batch in one changelog partition, with one change per key.
 type Changes struct {
 	Topic     string
 	Partition int32
-	overlay   *overlay
+	overlay   *layer.Overlay
 }
 
 // Len returns the number of changes.
-func (c Changes) Len() int { return c.overlay.changed }
+func (c Changes) Len() int { return c.overlay.Len() }
 
 // All returns keys and values in the order in which they must be written; a nil value is a tombstone. The bytes
 // are owned by the batch and valid until it is committed or aborted.
-func (c Changes) All() iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) {
-		_ = c.overlay.each(func(key, value []byte) error {
-			if !yield(key, value) {
-				return errStop
-			}
-			return nil
-		})
-	}
-}
-
-// errStop ends an iteration early.
-var errStop = errors.New("stop")
+func (c Changes) All() iter.Seq2[[]byte, []byte] { return c.overlay.All }
 
 // Offset is the offset of a batch's last record in a changelog partition.
 type Offset struct {
@@ -99,27 +88,27 @@ func lastOffset(offsets []Offset, topic string, partition int32) int64 {
 // freeze freezes the active overlay if the table has changed. The first batch of a changelog contains the
 // owner; each batch ends with a checkpoint.
 func (t *Table) freeze() (tableChanges, bool) {
-	first := t.base.commits == 0
-	if !first && t.active.changed == 0 && t.now == t.base {
-		if len(t.active.written) > 0 {
-			t.active.reset() // written and rolled back
+	first := t.base.Commits == 0
+	if !first && t.active.Len() == 0 && t.now == t.base {
+		if t.active.Used() {
+			t.active.Reset() // written and rolled back
 			t.forget()
 		}
 		return tableChanges{}, false
 	}
 	if first {
 		own := t.tables.o.owner(t.step)
-		own.Incarnation = incarnationText(t.now.incarnation)
-		t.reserve(tagOwner, own.encode())
+		own.Incarnation = changelog.IncarnationText(t.now.Incarnation)
+		t.reserve(changelog.TagOwner, own.Encode())
 	}
-	t.now.commits++
-	t.reserve(tagCheckpoint, t.now.encode())
+	t.now.Commits++
+	t.reserve(changelog.TagCheckpoint, t.now.Encode())
 	t.base = t.now
 	p := tableChanges{table: t, overlay: t.active, checkpoint: t.now, last: -1}
 	t.frozen, t.active, t.spare = t.active, t.spare, nil
 	t.forget()
 	if t.active == nil {
-		t.active = newOverlay(t.isSorted())
+		t.active = layer.NewOverlay(t.isSorted())
 	}
 	return p, true
 }
@@ -130,13 +119,13 @@ func (t *Table) isSorted() bool { return t.ordered || t.tables.o.Kind == Disk }
 
 // reserve writes an owner or checkpoint record. It is not rolled back.
 func (t *Table) reserve(tag byte, value []byte) {
-	t.active.write(t.tables.hash(tag, nil), tag, nil, t.active.newValue(value))
+	t.active.Set(t.tables.hasher, []byte{tag}, value)
 }
 
 // apply applies the changes of a committed batch to the store.
 func (t *Table) apply(p *tableChanges) error {
 	pos := t.store.position()
-	pos.checkpoint, pos.at = p.checkpoint, t.tables.now()
+	pos.Checkpoint, pos.at = p.checkpoint, t.tables.now()
 	if p.last >= 0 {
 		pos.last = p.last
 	}
@@ -148,7 +137,7 @@ func (t *Table) apply(p *tableChanges) error {
 
 // abort discards all changes that are not in the store.
 func (t *Table) abort() {
-	t.active.reset()
+	t.active.Reset()
 	t.frozen = nil
 	t.forget()
 	t.loadCheckpoint()
@@ -156,26 +145,10 @@ func (t *Table) abort() {
 
 // loadCheckpoint sets the times of the table to those of its store. The earliest timer is not known then.
 func (t *Table) loadCheckpoint() {
-	t.now = t.store.position().checkpoint
+	t.now = t.store.position().Checkpoint
 	t.base = t.now
 	t.low = timerBound{}
 	t.firing = false
-}
-
-// readCommitted returns a copy of a committed value. The caller holds Tables.mu.
-func (t *Table) readCommitted(key []byte) ([]byte, bool, error) {
-	h := t.tables.hash(tagValue, key)
-	if b := t.tables.batch; b != nil && b.committed.Load() && t.frozen != nil {
-		if v, found := t.frozen.get(h, tagValue, key); found {
-			return bytes.Clone(v), v != nil, nil
-		}
-	}
-	var scratch blocks
-	v, at, err := t.store.get(h, tagValue, key, &scratch)
-	if err != nil {
-		return nil, false, t.wrap("read", err)
-	}
-	return bytes.Clone(v), at != absent, nil
 }
 
 // close releases the table's store.

@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"testing"
 
 	"github.com/connectd/connectd/connect"
@@ -234,26 +233,4 @@ func BenchmarkRestore(b *testing.B) {
 		}
 		b.ReportMetric(float64(keys)*float64(b.N)/b.Elapsed().Seconds(), "keys/s")
 	})
-}
-
-// BenchmarkBytesPerKey reports the memory for a key of 16 bytes with a value of 64 bytes.
-func BenchmarkBytesPerKey(b *testing.B) {
-	const keys = 1_000_000
-	for range b.N {
-		before := heap()
-		s := newMemoryStore(newHasher(), false)
-		value := make([]byte, 64)
-		for i := range keys {
-			s.put(append([]byte{tagValue}, benchKey(i)...), value, none)
-		}
-		b.ReportMetric(float64(heap()-before)/keys, "B/key")
-		runtime.KeepAlive(s)
-	}
-}
-
-func heap() uint64 {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
 }

@@ -8,6 +8,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // The functions in this file read committed state for users. They may be called from any goroutine, and return ErrClosed
@@ -44,15 +47,15 @@ func (t *Tables) Stats() ([]Stats, error) {
 	list := make([]Stats, 0, len(t.tables))
 	for _, table := range t.tables {
 		s := Stats{Step: t.o.Steps[table.step].Alias, Topic: table.topic, Partition: table.partition, Entries: -1}
-		s.StreamTime = table.store.position().stream
+		s.StreamTime = table.store.position().Stream
 		switch store := table.store.(type) {
 		case *memoryStore:
-			s.Entries, s.Bytes = int64(store.data.index.count), store.size
+			s.Entries, s.Bytes = int64(store.data.Len()), store.data.Size()
 		case *diskStore:
 			s.Bytes = int64(store.db.Metrics().DiskSpaceUsage())
 		}
 		if p := table.unapplied(); p != nil {
-			s.StreamTime = p.checkpoint.stream
+			s.StreamTime = p.checkpoint.Stream
 		}
 		list = append(list, s)
 	}
@@ -84,6 +87,38 @@ func (t *Tables) readable(step string, partition int32) (*Table, error) {
 		return nil, ErrClosed
 	}
 	return t.tables[i], nil
+}
+
+// Committed returns a copy of the committed value of a key. step is the alias or the state name of a transform.
+// ok is false if there is no such step, partition or key. It may be called from any goroutine. After Close it
+// returns ErrClosed.
+func (t *Tables) Committed(step string, partition int32, key []byte) (value []byte, ok bool, err error) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if t.closed {
+		return nil, false, ErrClosed
+	}
+	table, err := t.readable(step, partition)
+	if err != nil { // there is no such table
+		return nil, false, nil
+	}
+	return table.readCommitted(key)
+}
+
+// readCommitted returns a copy of a committed value. The caller holds Tables.mu.
+func (t *Table) readCommitted(key []byte) ([]byte, bool, error) {
+	h := t.tables.hasher.Hash(changelog.TagValue, key)
+	if b := t.tables.batch; b != nil && b.committed.Load() && t.frozen != nil {
+		if v, found := t.frozen.Get(h, changelog.TagValue, key); found {
+			return bytes.Clone(v), v != nil, nil
+		}
+	}
+	var scratch layer.Blocks
+	v, at, err := t.store.get(h, changelog.TagValue, key, &scratch)
+	if err != nil {
+		return nil, false, t.wrap("read", err)
+	}
+	return bytes.Clone(v), at != layer.Absent, nil
 }
 
 // View calls fn with a function that reads the committed values of a table, all as of the same commit. The bytes
@@ -153,7 +188,9 @@ func (k hashedKey) compare(o hashedKey) int {
 	return cmp.Or(cmp.Compare(k.bits, o.bits), bytes.Compare(k.key, o.key))
 }
 
-func (t *Table) hashBits(key []byte) uint64 { return t.tables.hash(tagValue, key) >> refBits }
+func (t *Table) hashBits(key []byte) uint64 {
+	return layer.HashBits(t.tables.hasher.Hash(changelog.TagValue, key))
+}
 
 // cursorHeaderLen is the length of a cursor without the key.
 const cursorHeaderLen = 4 + 8
@@ -180,7 +217,7 @@ func (t *Table) order() uint32 {
 	if t.isSorted() {
 		return 0
 	}
-	return uint32(t.tables.hash(tagReset, nil)>>32) | 1
+	return uint32(t.tables.hasher.Hash(changelog.TagReset, nil)>>32) | 1
 }
 
 func (t *Table) sortedKeys(prefix, from []byte) (keys [][]byte, next []byte, err error) {
@@ -188,16 +225,18 @@ func (t *Table) sortedKeys(prefix, from []byte) (keys [][]byte, next []byte, err
 	if err != nil {
 		return nil, nil, t.wrap("scan", err)
 	}
-	m := &merged{layers: []cursor{c}}
+	var unapplied *layer.Overlay
 	if p := t.unapplied(); p != nil {
-		m.layers = []cursor{newEntriesCursor(&p.overlay.entries), c}
+		unapplied = p.overlay
 	}
+	var m layer.Merged
+	m.Open(unapplied, nil, c, nil)
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	for m.seek(append([]byte{tagValue}, from...)); ; m.next() {
-		k := m.key()
-		if k == nil || k[0] != tagValue || !bytes.HasPrefix(k[1:], prefix) {
+	for m.Seek(append([]byte{changelog.TagValue}, from...)); ; m.Next() {
+		k := m.Key()
+		if k == nil || k[0] != changelog.TagValue || !bytes.HasPrefix(k[1:], prefix) {
 			break
 		}
 		if len(keys) == chunkKeys {
@@ -206,7 +245,7 @@ func (t *Table) sortedKeys(prefix, from []byte) (keys [][]byte, next []byte, err
 		}
 		keys = append(keys, bytes.Clone(k[1:]))
 	}
-	if err := c.close(); err != nil {
+	if err := c.Close(); err != nil {
 		return nil, nil, t.wrap("scan", err)
 	}
 	return keys, next, nil
@@ -214,17 +253,17 @@ func (t *Table) sortedKeys(prefix, from []byte) (keys [][]byte, next []byte, err
 
 // hashedKeys returns the next keys of a memory store, ordered by hash, then key.
 func (t *Table) hashedKeys(prefix []byte, from hashedKey) (keys [][]byte, next []byte) {
-	layers := []*keySet{&t.store.(*memoryStore).data.keySet}
+	layers := []*layer.KeySet{&t.store.(*memoryStore).data.KeySet}
 	if p := t.unapplied(); p != nil {
-		layers = append(layers, &p.overlay.keySet)
+		layers = append(layers, &p.overlay.KeySet)
 	}
 	var found []hashedKey
 	end, all := uint64(0), true // all keys with lower bits have been visited, in both layers
 	for _, e := range layers {
 		visited := 0
-		stopped, done := e.index.walk(from.bits, func(r ref) bool {
+		stopped, done := e.Walk(from.bits, func(r layer.Ref) bool {
 			visited++
-			if k := e.keyAt(r); k[0] == tagValue && bytes.HasPrefix(k[1:], prefix) {
+			if k := e.KeyAt(r); k[0] == changelog.TagValue && bytes.HasPrefix(k[1:], prefix) {
 				found = append(found, hashedKey{t.hashBits(k[1:]), bytes.Clone(k[1:])})
 			}
 			return visited < chunkKeys

@@ -14,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 const (
@@ -27,11 +29,6 @@ const (
 	damagedMark = "DAMAGED"
 )
 
-// diskCache is the block cache that the stores of a task share.
-type diskCache = pebble.Cache
-
-func newDiskCache(size int64) *diskCache { return pebble.NewCache(size) }
-
 // diskStore is a table in its own Pebble database, with the write-ahead log disabled: what a crash loses
 // can be restored from the changelog, since the stored position is lost with it.
 //
@@ -39,7 +36,7 @@ func newDiskCache(size int64) *diskCache { return pebble.NewCache(size) }
 // the database in one batch with their position. So a key that changes often is written only once, and reads
 // of it do not reach the database. The database itself is read through iterators.
 type diskStore struct {
-	hasher
+	hasher  layer.Hasher
 	db      *pebble.DB
 	options *pebble.Options
 	lock    *pebble.Lock
@@ -48,11 +45,11 @@ type diskStore struct {
 	now     func() int64
 	pos     position
 
-	fresh   *overlay // committed changes that are not being written yet
-	limit   int64    // the size of fresh at which it is written
-	applied int64    // bytes applied since the last write was started
-	begun   int64    // when it was started, in milliseconds
-	writing *overlay // changes that the goroutine writes; nil if there is none
+	fresh   *layer.Overlay // committed changes that are not being written yet
+	limit   int64          // the size of fresh at which it is written
+	applied int64          // bytes applied since the last write was started
+	begun   int64          // when it was started, in milliseconds
+	writing *layer.Overlay // changes that the goroutine writes; nil if there is none
 	written chan error
 
 	readers readers
@@ -105,7 +102,7 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 	}
 	s := &diskStore{
 		hasher: t.tables.hasher, lock: lock, dir: dir, label: t.label(), now: t.tables.now, begun: t.tables.now(),
-		pos: position{checkpoint: emptyCheckpoint, last: -1}, fresh: newOverlay(t.isSorted()), failed: make(chan struct{}), limit: t.tables.diskBuffer(),
+		pos: position{Checkpoint: changelog.EmptyCheckpoint, last: -1}, fresh: layer.NewOverlay(true), failed: make(chan struct{}), limit: t.tables.diskBuffer(),
 	}
 	o := &pebble.Options{
 		FS:    t.tables.o.fs, // Pebble's default adds disk health checks, whose goroutine outlives a failed open
@@ -145,7 +142,7 @@ func (t *Table) openDisk(dir string) (*diskStore, error) {
 // loadPosition reads the stored position. It returns errNoLocal if the database does not contain a complete
 // transaction.
 func (s *diskStore) loadPosition() error {
-	b, closer, err := s.db.Get([]byte{tagCheckpoint})
+	b, closer, err := s.db.Get([]byte{changelog.TagCheckpoint})
 	if errors.Is(err, pebble.ErrNotFound) {
 		return errNoLocal
 	}
@@ -163,32 +160,32 @@ func (s *diskStore) loadPosition() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errLocal, err)
 	}
-	if p.commits == 0 {
+	if p.Commits == 0 {
 		return errNoLocal
 	}
 	s.pos = p
 	return nil
 }
 
-func (s *diskStore) get(h uint64, tag byte, rest []byte, scratch *blocks) ([]byte, ref, error) {
-	v, found := s.fresh.get(h, tag, rest)
+func (s *diskStore) get(h uint64, tag byte, rest []byte, scratch *layer.Blocks) ([]byte, layer.Ref, error) {
+	v, found := s.fresh.Get(h, tag, rest)
 	if !found && s.writing != nil {
-		v, found = s.writing.get(h, tag, rest)
+		v, found = s.writing.Get(h, tag, rest)
 	}
 	if found {
 		if v == nil {
-			return nil, absent, nil
+			return nil, layer.Absent, nil
 		}
-		return v, none, nil
+		return v, layer.None, nil
 	}
-	v, found, err := s.readers.get(scratch.join(tag, rest), scratch)
+	v, found, err := s.readers.get(scratch.Join(tag, rest), scratch)
 	if err != nil {
 		s.damaged.Store(true)
 	}
 	if !found {
-		return nil, absent, err
+		return nil, layer.Absent, err
 	}
-	return v, none, err
+	return v, layer.None, err
 }
 
 func (s *diskStore) cursor(end []byte) (storeCursor, error) {
@@ -197,36 +194,195 @@ func (s *diskStore) cursor(end []byte) (storeCursor, error) {
 		return nil, err
 	}
 	c := &diskCursor{store: s, in: r}
-	c.end, c.in.end = end, end
-	c.layers = append(c.layers, newEntriesCursor(&s.fresh.entries))
-	if s.writing != nil {
-		c.layers = append(c.layers, newEntriesCursor(&s.writing.entries))
-	}
-	c.layers = append(c.layers, &c.in)
+	c.in.end = end
+	c.Open(s.fresh, s.writing, &c.in, end)
 	return c, nil
 }
 
 func (s *diskStore) position() position { return s.pos }
 
 func (s *diskStore) memory() int64 {
-	n := s.fresh.size
+	n := s.fresh.Size()
 	if s.writing != nil {
-		n += s.writing.size
+		n += s.writing.Size()
 	}
 	return n
 }
 
 // diskCursor merges the changes in memory with the database.
 type diskCursor struct {
-	merged
+	layer.Merged
 	store *diskStore
 	in    reader
 }
 
-func (c *diskCursor) close() error {
+func (c *diskCursor) Close() error {
 	err := c.store.readers.put(c.in)
 	if err != nil {
 		c.store.damaged.Store(true)
 	}
 	return err
+}
+
+// diskRewrites is how many times the size of the buffer may be applied before it is written, if the same keys
+// change again and again. It limits how much of the changelog is replayed after a crash.
+const diskRewrites = 8
+
+// diskInterval is the time after which changes are written even if there are few, in milliseconds.
+const diskInterval = 5 * 60 * 1000
+
+// diskBuffer is the size of the committed changes that each table collects in memory.
+func (t *Tables) diskBuffer() int64 {
+	tables := 0
+	for i := range t.o.Steps {
+		tables += len(t.o.ownership(i).Partitions)
+	}
+	return t.o.BufferBytes / int64(max(tables, 1))
+}
+
+// apply adds the changes to those in memory, and starts to write them if there are enough.
+func (s *diskStore) apply(o *layer.Overlay, p position) error {
+	if err := s.poll(); err != nil {
+		return err
+	}
+	if o.Clears() {
+		s.fresh.Clear()
+	}
+	s.applied += o.Size()
+	for key, value := range o.All {
+		if key[0] > changelog.TagCheckpoint { // the others are part of the position
+			s.fresh.Set(s.hasher, key, value)
+		}
+	}
+	s.pos = p
+	if s.fresh.Clears() { // reads have to see it in the database
+		return errors.Join(s.write(), s.wait())
+	}
+	if s.fresh.Size() >= s.limit || s.applied >= diskRewrites*s.limit || s.fresh.Len() > 0 && p.at-s.begun >= diskInterval {
+		return s.write()
+	}
+	return nil
+}
+
+// write starts to write the changes in memory, after the previous ones.
+func (s *diskStore) write() error {
+	if err := s.wait(); err != nil {
+		return err
+	}
+	changes, p := s.fresh, s.pos
+	s.writing, s.written = changes, make(chan error, 1)
+	s.fresh = layer.NewOverlay(true)
+	s.applied, s.begun = 0, p.at
+	go func(written chan error) {
+		written <- connect.Guard(func() error { return s.writeBatch(changes, p) })
+	}(s.written)
+	return nil
+}
+
+// fail remembers the first background error.
+func (s *diskStore) fail(err error) {
+	if s.failure.CompareAndSwap(nil, &err) {
+		close(s.failed)
+	}
+}
+
+// err returns the first background error.
+func (s *diskStore) err() error {
+	if err := s.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// poll releases the changes that have been written.
+func (s *diskStore) poll() error {
+	select {
+	case err := <-s.written:
+		s.end(err)
+	default:
+	}
+	return s.err()
+}
+
+// wait waits until the changes have been written that write was called for. After an error they may still be
+// on their way.
+func (s *diskStore) wait() error {
+	if s.writing != nil {
+		select {
+		case err := <-s.written:
+			s.end(err)
+		case <-s.failed:
+		}
+	}
+	return s.err()
+}
+
+// end releases the changes that have been written. After an error nothing else may be written, since the
+// position would include the missing changes.
+func (s *diskStore) end(err error) {
+	s.writing, s.written = nil, nil
+	if err != nil {
+		s.fail(err)
+	}
+}
+
+// writeBatch writes changes and the position in one batch. After a crash the database has either both or
+// neither.
+func (s *diskStore) writeBatch(changes *layer.Overlay, p position) error {
+	const recordLen = 16 // at most, without key and value
+	b := s.db.NewBatchWithSize(int(changes.Size()) + changes.Len()*recordLen + 1024)
+	defer b.Close()
+	if changes.Clears() {
+		if err := b.DeleteRange([]byte{changelog.TagTimer}, []byte{changelog.TagValue + 1}, nil); err != nil {
+			return err
+		}
+	}
+	var err error
+	for key, value := range changes.All {
+		if value == nil {
+			err = b.Delete(key, nil)
+		} else {
+			err = b.Set(key, value, nil)
+		}
+		if err != nil {
+			break
+		}
+	}
+	if err == nil {
+		err = s.setPosition(b, p)
+	}
+	if err == nil {
+		err = b.Commit(pebble.NoSync)
+	}
+	if err == nil {
+		err = s.flush()
+	}
+	return errors.Join(err, s.readers.renew())
+}
+
+func (s *diskStore) setPosition(w pebble.Writer, p position) error {
+	b, err := json.Marshal(diskPosition{s.label, p.file()})
+	if err != nil {
+		return err
+	}
+	return w.Set([]byte{changelog.TagCheckpoint}, b, pebble.NoSync)
+}
+
+// close writes the remaining changes and closes the database.
+func (s *diskStore) close() error {
+	err := s.wait()
+	if s.writing != nil {
+		return errors.Join(err, s.releaseAfterWrite())
+	}
+	if s.damaged.Load() {
+		err = errors.Join(err, os.WriteFile(filepath.Join(s.dir, damagedMark), nil, 0o600))
+	} else if err == nil && s.pos.Commits > 0 {
+		s.pos.at = s.now() // the store is up to date as of now
+		err = s.writeBatch(s.fresh, s.pos)
+	}
+	return errors.Join(err, s.release())
+}
+
+func (s *diskStore) release() error {
+	return errors.Join(s.readers.renew(), s.db.Close(), s.lock.Close())
 }

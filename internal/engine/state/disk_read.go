@@ -7,6 +7,9 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // readerAge is how long a reader is reused, in milliseconds. A reader sees the files that the database had when
@@ -34,7 +37,7 @@ type reader struct {
 	end    []byte // it does not search for keys from here on; nil for none
 }
 
-var _ cursor = (*reader)(nil)
+var _ layer.Cursor = (*reader)(nil)
 
 // take returns a reader, which has to be given back with put.
 func (r *readers) take() (reader, error) {
@@ -51,7 +54,7 @@ func (r *readers) take() (reader, error) {
 			return reader{}, err
 		}
 	}
-	it, err := r.db.NewIter(&pebble.IterOptions{UpperBound: []byte{tagValue + 1}, UseL6Filters: true})
+	it, err := r.db.NewIter(&pebble.IterOptions{UpperBound: []byte{changelog.TagValue + 1}, UseL6Filters: true})
 	return reader{it: it, epoch: r.epoch, opened: now}, err
 }
 
@@ -71,14 +74,14 @@ func (r *readers) put(used reader) error {
 }
 
 // get returns a value, which it copies to scratch.
-func (r *readers) get(key []byte, scratch *blocks) (value []byte, found bool, err error) {
+func (r *readers) get(key []byte, scratch *layer.Blocks) (value []byte, found bool, err error) {
 	in, err := r.take()
 	if err != nil {
 		return nil, false, err
 	}
 	if in.it.SeekPrefixGE(key) {
 		value, err = in.it.ValueAndErr()
-		value, found = scratch.join(0, value)[1:], err == nil
+		value, found = scratch.Join(0, value)[1:], err == nil
 	}
 	return value, found, errors.Join(err, r.put(in))
 }
@@ -96,19 +99,19 @@ func (r *readers) renew() error {
 	return errors.Join(errs...)
 }
 
-func (r *reader) seek(key []byte) { r.valid = r.it.SeekGEWithLimit(key, r.end) == pebble.IterValid }
+func (r *reader) Seek(key []byte) { r.valid = r.it.SeekGEWithLimit(key, r.end) == pebble.IterValid }
 
-func (r *reader) next() { r.valid = r.it.NextWithLimit(r.end) == pebble.IterValid }
+func (r *reader) Next() { r.valid = r.it.NextWithLimit(r.end) == pebble.IterValid }
 
-func (r *reader) key() []byte {
+func (r *reader) Key() []byte {
 	if !r.valid {
 		return nil
 	}
 	return r.it.Key()
 }
 
-// value returns the value of the key. An error is returned by put.
-func (r *reader) value() []byte {
+// Value returns the value of the key. An error is returned by put.
+func (r *reader) Value() []byte {
 	if v, _ := r.it.ValueAndErr(); v != nil {
 		return v
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -15,7 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/extsort"
 )
 
 const (
@@ -26,134 +26,35 @@ const (
 	lowestLevel = 6
 )
 
-// diskRestore fills an empty database with a whole changelog. Writing the changes as they come would write most of
-// them several times, since the database merges its files again and again. Instead they are sorted in runs, which are
-// merged into tables for the lowest level once the end of the changelog is reached. The database gets these together
-// with the position. The files take as much disk space as the state.
-type diskRestore struct {
-	store *diskStore
-	dir   string
-	limit int // the size of a buffer at which it is sorted and written; there are two
-
-	fill  *runBuffer
-	spare *runBuffer // nil while it is being written
-	runs  *os.File
-	ends  []int64 // of the runs in the file
-	saved chan savedRun
-}
-
-// savedRun is the result of writing a buffer.
-type savedRun struct {
-	buffer *runBuffer
-	length int64
-	err    error
-}
-
-func newDiskRestore(s *diskStore, limit int) *diskRestore {
-	return &diskRestore{
-		store: s, dir: filepath.Join(s.dir, restoreDir), limit: limit,
-		fill: &runBuffer{limit: limit}, spare: &runBuffer{limit: limit}, saved: make(chan savedRun, 1),
-	}
-}
-
-// add adds a change; a nil value deletes the key.
-func (r *diskRestore) add(key, value []byte) error {
-	r.fill.add(key, value)
-	if r.fill.size() < r.limit {
-		return nil
-	}
-	if err := r.wait(); err != nil {
-		return err
-	}
-	if r.runs == nil {
-		if err := r.create(); err != nil {
-			return err
-		}
-	}
-	full := r.fill
-	r.fill, r.spare = r.spare, nil
-	go func() {
-		var n int64
-		err := connect.Guard(func() (err error) {
-			full.sort()
-			n, err = full.writeTo(r.runs)
-			return err
-		})
-		r.saved <- savedRun{full, n, err}
-	}()
-	return nil
-}
-
-func (r *diskRestore) create() (err error) {
-	if err := os.MkdirAll(r.dir, 0o700); err != nil {
-		return err
-	}
-	r.runs, err = createPrivate(filepath.Join(r.dir, "runs"))
-	return err
-}
-
-// wait waits until the previous buffer has been written.
-func (r *diskRestore) wait() error {
-	if r.spare != nil {
-		return nil
-	}
-	saved := <-r.saved
-	r.spare = saved.buffer
-	r.spare.reset()
-	end := saved.length
-	if n := len(r.ends); n > 0 {
-		end += r.ends[n-1]
-	}
-	r.ends = append(r.ends, end)
-	return saved.err
-}
-
-// clear discards all changes so far.
-func (r *diskRestore) clear() error {
-	err := r.wait()
-	r.fill.reset()
-	r.ends = nil
-	if r.runs != nil && err == nil {
-		_, err = r.runs.Seek(0, io.SeekStart)
-		err = errors.Join(err, r.runs.Truncate(0))
-	}
-	return err
-}
-
-// finish moves the state into the database.
-func (r *diskRestore) finish(ctx context.Context, p position) error {
-	if err := r.wait(); err != nil {
-		return err
-	}
-	r.fill.sort()
-	var runs []run
-	start := int64(0)
-	for _, end := range r.ends {
-		buffer := make([]byte, min(maxRunRead, max(r.limit/len(r.ends), minRunRead)))
-		runs = append(runs, &storedRun{r: io.NewSectionReader(r.runs, start, end-start), buf: buffer})
-		start = end
-	}
-	merger, err := newRunMerger(append(runs, &bufferedRun{b: r.fill}))
+// restore fills an empty database with a whole changelog. Writing the changes as they come would write most of
+// them several times, since the database merges its files again and again. Instead replay adds them to a sorter with buffers
+// of limit bytes, and they are written to tables for the lowest level once the end of the changelog is reached. The database
+// gets these together with the position that replay returns. The files take as much disk space as the state.
+func (s *diskStore) restore(ctx context.Context, limit int, replay func(*extsort.Sorter) (position, error)) (err error) {
+	dir := filepath.Join(s.dir, restoreDir)
+	sorter := extsort.New(filepath.Join(dir, "runs"), limit)
+	defer func() { err = errors.Join(err, sorter.Close(), os.RemoveAll(dir)) }()
+	p, err := replay(sorter)
 	if err != nil {
 		return err
 	}
-	tables, err := r.writeTables(ctx, merger, p)
+	tables, err := s.writeTables(ctx, dir, sorter, p)
 	if err != nil {
 		return err
 	}
-	if err := r.store.db.Ingest(ctx, tables); err != nil {
+	if err := s.db.Ingest(ctx, tables); err != nil {
 		return err
 	}
-	r.store.pos = p
-	return r.store.readers.renew()
+	s.pos = p
+	return s.readers.renew()
 }
 
-// writeTables writes the position and the merged runs to files, and returns their paths.
-func (r *diskRestore) writeTables(ctx context.Context, merger *runMerger, p position) (paths []string, err error) {
-	if err := os.MkdirAll(r.dir, 0o700); err != nil {
+// writeTables writes the position and the sorted keys to files in dir, and returns their paths.
+func (s *diskStore) writeTables(ctx context.Context, dir string, sorter *extsort.Sorter, p position) (paths []string, err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	pos, err := json.Marshal(diskPosition{r.store.label, p.file()})
+	pos, err := json.Marshal(diskPosition{s.label, p.file()})
 	if err != nil {
 		return nil, err
 	}
@@ -173,35 +74,27 @@ func (r *diskRestore) writeTables(ctx context.Context, merger *runMerger, p posi
 			w, size = nil, 0
 		}
 		if w == nil {
-			paths = append(paths, filepath.Join(r.dir, fmt.Sprintf("%d.sst", len(paths))))
-			if w, err = r.newTable(paths[len(paths)-1]); err != nil {
+			paths = append(paths, filepath.Join(dir, fmt.Sprintf("%d.sst", len(paths))))
+			if w, err = s.newTable(paths[len(paths)-1]); err != nil {
 				return err
 			}
 		}
 		size += len(key) + len(value)
 		return w.Set(key, value)
 	}
-	if err := set([]byte{tagCheckpoint}, pos); err != nil {
+	if err := set([]byte{changelog.TagCheckpoint}, pos); err != nil {
 		return nil, err
 	}
-	return paths, merger.each(set)
+	err = sorter.Each(set)
+	return paths, err
 }
 
-func (r *diskRestore) newTable(path string) (*sstable.Writer, error) {
+func (s *diskStore) newTable(path string) (*sstable.Writer, error) {
 	f, err := privateFS{vfs.Default}.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}
 	f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: 1 << 20})
-	o := r.store.options.MakeWriterOptions(lowestLevel, r.store.db.TableFormat())
+	o := s.options.MakeWriterOptions(lowestLevel, s.db.TableFormat())
 	return sstable.NewWriter(objstorageprovider.NewFileWritable(f), o), nil
-}
-
-// close deletes the files of the restore.
-func (r *diskRestore) close() error {
-	err := r.wait()
-	if r.runs != nil {
-		err = errors.Join(err, r.runs.Close())
-	}
-	return errors.Join(err, os.RemoveAll(r.dir))
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // putCommitted commits a new value of a key.
@@ -27,7 +30,7 @@ func putCommitted(t *testing.T, tables *Tables, log *memoryLog, key, value strin
 // inDatabase returns a value as the database has it, "" if it has none.
 func inDatabase(t *testing.T, s *diskStore, key string) string {
 	t.Helper()
-	v, closer, err := s.db.Get(append([]byte{tagValue}, key...))
+	v, closer, err := s.db.Get(append([]byte{changelog.TagValue}, key...))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return ""
 	}
@@ -89,7 +92,7 @@ func TestChangesOfAFailedWriteAreRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	putCommitted(t, tables, log, "b", "2")
-	s.writing, s.fresh = s.fresh, newOverlay(false)
+	s.writing, s.fresh = s.fresh, layer.NewOverlay(false)
 	s.written = make(chan error, 1)
 	full := errors.New("no space left on device")
 	s.written <- full

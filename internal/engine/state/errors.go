@@ -5,6 +5,8 @@ package state
 import (
 	"errors"
 	"fmt"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
 // Reasons for a RefusedError, for use with errors.Is.
@@ -14,7 +16,7 @@ var (
 	// ErrSpecVersion means that settings have changed on which the stored format depends.
 	ErrSpecVersion = errors.New("state was written with incompatible settings of the transform")
 	// ErrFormat means that the changelog was written by a newer version of connectd.
-	ErrFormat = errors.New("changelog has a newer format")
+	ErrFormat = changelog.ErrFormat
 	// ErrMissing means that the connector has committed offsets but an empty changelog.
 	ErrMissing = errors.New("connector has offsets but its state is missing")
 	// ErrNoOffsets means that the changelog has state but the connector no offsets.
@@ -25,7 +27,7 @@ var (
 	// longer be processed with their state.
 	ErrPartitions = errors.New("partition count of the input has changed since the state was written")
 	// ErrCorrupt means that the changelog contains records that connectd did not write.
-	ErrCorrupt = errors.New("invalid changelog")
+	ErrCorrupt = changelog.ErrCorrupt
 )
 
 // ErrClosed is returned by Committed after Close.

@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -291,17 +293,17 @@ func dump(t *testing.T, table *Table) map[string]string {
 		t.Fatal(err)
 	}
 	if m, ok := table.store.(*memoryStore); ok { // which need not have sorted its values
-		m.data.index.walk(0, func(k ref) bool {
-			all[string(m.data.keyAt(k))] = string(m.data.valueAt(k))
+		m.data.Walk(0, func(k layer.Ref) bool {
+			all[string(m.data.KeyAt(k))] = string(m.data.ValueAt(k))
 			return true
 		})
 	}
-	for _, tag := range []byte{tagTimer, tagValue} {
-		for c.seek([]byte{tag}); c.key() != nil && c.key()[0] == tag; c.next() {
-			all[string(c.key())] = string(c.value())
+	for _, tag := range []byte{changelog.TagTimer, changelog.TagValue} {
+		for c.Seek([]byte{tag}); c.Key() != nil && c.Key()[0] == tag; c.Next() {
+			all[string(c.Key())] = string(c.Value())
 		}
 	}
-	if err := c.close(); err != nil {
+	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
 	return all

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
 var (
@@ -18,25 +20,42 @@ var (
 
 // label identifies the state in a local store.
 type label struct {
-	Format    int    `json:"format"`
-	Owner     owner  `json:"owner"`
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
+	Format    int             `json:"format"`
+	Owner     changelog.Owner `json:"owner"`
+	Topic     string          `json:"topic"`
+	Partition int32           `json:"partition"`
 }
 
 func (t *Table) label() label {
-	return label{Format: format, Owner: t.tables.o.owner(t.step), Topic: t.topic, Partition: t.partition}
+	return label{Format: changelog.Format, Owner: t.tables.o.owner(t.step), Topic: t.topic, Partition: t.partition}
 }
 
 // check returns an error if a local store contains other state.
 func (l label) check(want label) error {
-	if l.Format > format {
-		return fmt.Errorf("%w: format %d is newer than %d", errLocal, l.Format, format)
+	if l.Format > changelog.Format {
+		return fmt.Errorf("%w: format %d is newer than %d", errLocal, l.Format, changelog.Format)
 	}
 	if l != want {
-		return fmt.Errorf("%w: it belongs to %s, version %q", errLocal, l.Owner.name(), l.Owner.Version)
+		return fmt.Errorf("%w: it belongs to %s, version %q", errLocal, l.Owner.Name(), l.Owner.Version)
 	}
 	return nil
+}
+
+// filePosition is the JSON form of a position in local stores.
+type filePosition struct {
+	Head  []byte `json:"head"`
+	Owner uint64 `json:"owner"`
+	Last  int64  `json:"last"`
+	At    int64  `json:"at"`
+}
+
+func (p position) file() filePosition {
+	return filePosition{Head: p.Checkpoint.Encode(), Owner: p.owner, Last: p.last, At: p.at}
+}
+
+func (f filePosition) position() (position, error) {
+	h, err := changelog.DecodeCheckpoint(f.Head)
+	return position{Checkpoint: h, owner: f.Owner, last: f.Last, at: f.At}, err
 }
 
 // path is the path of the local store.

@@ -7,6 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // Open restores the state of a task from its local stores, if they are valid, and from the changelogs. It
@@ -17,9 +22,9 @@ func Open(ctx context.Context, o Options) (*Tables, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	t := &Tables{hasher: newHasher(), o: o}
+	t := &Tables{hasher: layer.NewHasher(), o: o}
 	if o.Kind == Disk {
-		t.cache = newDiskCache(o.CacheBytes)
+		t.cache = pebble.NewCache(o.CacheBytes)
 	}
 	if o.Dir != "" {
 		if err := os.MkdirAll(o.Dir, 0o700); err != nil {
@@ -58,7 +63,7 @@ func (t *Tables) open(ctx context.Context, step int, partition int32) (*Table, e
 		tables: t, step: step, partition: partition, ordered: spec.Spec.Ordered,
 		topic: TopicName(t.o.Group, t.o.Connector, spec.stateName()),
 	}
-	table.active = newOverlay(table.isSorted())
+	table.active = layer.NewOverlay(table.isSorted())
 	if t.o.Dir != "" && !t.o.refreshes {
 		if err := stores.open(ctx, t.o.storePath(table.topic, partition)); err != nil {
 			return nil, err
@@ -81,7 +86,7 @@ func (t *Tables) open(ctx context.Context, step int, partition int32) (*Table, e
 }
 
 // owner is the expected owner of a step's changelog.
-func (o Options) owner(step int) owner {
+func (o Options) owner(step int) changelog.Owner {
 	s := o.Steps[step]
-	return owner{Format: format, Group: o.Group, Connector: o.Connector, Step: s.stateName(), Version: s.Spec.Version}
+	return changelog.Owner{Format: changelog.Format, Group: o.Group, Connector: o.Connector, Step: s.stateName(), Version: s.Spec.Version}
 }

@@ -3,14 +3,11 @@
 package state
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
 	"math"
 	"testing"
-
-	"github.com/connectd/connectd/internal/testkit"
 )
 
 // reset writes a reset record in its own transaction.
@@ -146,16 +143,4 @@ func TestHasStateAndOwner(t *testing.T) {
 	if _, _, ok, err := Owner(context.Background(), log, "foreign"); ok || err != nil {
 		t.Errorf("a foreign topic has an owner: %t, %v", ok, err)
 	}
-}
-
-func FuzzDecodeReset(f *testing.F) {
-	f.Add(Reset().Value)
-	f.Add([]byte{2})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		defer testkit.Bounded(t, testkit.Small)()
-		n, err := decodeReset(b)
-		if err == nil && (len(b) != resetLen || n == 0 && !bytes.Equal(b[1:], make([]byte, 8))) {
-			t.Fatalf("decodeReset accepts %x", b)
-		}
-	})
 }

@@ -9,7 +9,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"time"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/extsort"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // restoreBytes is the batch size of changelog records that are applied to a store.
@@ -61,7 +66,7 @@ func (r *restore) fromLocal(ctx context.Context) (known position, err error) {
 	if err == nil {
 		err = r.replay(ctx, local, local.position().last)
 	}
-	if err == nil && local.position().owner != local.position().incarnation {
+	if err == nil && local.position().owner != local.position().Incarnation {
 		err = fmt.Errorf("%w: it does not contain the owner", errLocal)
 	}
 	if err == nil {
@@ -98,14 +103,14 @@ func (r *restore) check(known position) error {
 // a later one that has replaced it.
 func (r *restore) verify(ctx context.Context, p position) error {
 	_, err := r.log.Replay(ctx, r.topic, r.partition, p.last, func(_ int64, key, value []byte) error {
-		if len(key) != 1 || key[0] != tagCheckpoint {
+		if len(key) != 1 || key[0] != changelog.TagCheckpoint {
 			return nil
 		}
-		h, err := decodeCheckpoint(value)
+		h, err := changelog.DecodeCheckpoint(value)
 		switch {
-		case err != nil || h.incarnation != p.incarnation:
+		case err != nil || h.Incarnation != p.Incarnation:
 			return errDiverged
-		case h.commits < p.commits:
+		case h.Commits < p.Commits:
 			return nil
 		}
 		return errFound
@@ -156,10 +161,10 @@ func (r *restore) validate(p, known position) error {
 		return r.refuse(ErrMissing, "", "", "restore the topic, or "+r.resetHint()+fmt.Sprintf("; if the transform is new, set transforms.%s.state.missing=empty to start with empty state", r.step.Alias))
 	case p.owner == 0:
 		return nil
-	case p.incarnation != p.owner:
-		return r.refuse(ErrCorrupt, "records of another incarnation", incarnationText(p.owner), hintOther)
-	case hasOffsets && p.incarnation == known.incarnation && p.commits < known.commits:
-		return r.refuse(ErrShorter, fmt.Sprintf("commit %d", p.commits), fmt.Sprintf("commit %d", known.commits), "restore the topic, or "+r.resetHint())
+	case p.Incarnation != p.owner:
+		return r.refuse(ErrCorrupt, "records of another incarnation", changelog.IncarnationText(p.owner), hintOther)
+	case hasOffsets && p.Incarnation == known.Incarnation && p.Commits < known.Commits:
+		return r.refuse(ErrShorter, fmt.Sprintf("commit %d", p.Commits), fmt.Sprintf("commit %d", known.Commits), "restore the topic, or "+r.resetHint())
 	}
 	return nil
 }
@@ -170,15 +175,15 @@ func (r *restore) begin(s store) error {
 	if _, err := io.ReadFull(r.tables.o.Rand, b[:]); err != nil {
 		return fmt.Errorf("generate incarnation: %w", err)
 	}
-	p := position{checkpoint: emptyCheckpoint, last: -1, at: r.tables.now()}
-	p.incarnation = max(binary.BigEndian.Uint64(b[:]), 1)
-	p.owner = p.incarnation
-	return s.apply(newOverlay(false), p)
+	p := position{Checkpoint: changelog.EmptyCheckpoint, last: -1, at: r.tables.now()}
+	p.Incarnation = max(binary.BigEndian.Uint64(b[:]), 1)
+	p.owner = p.Incarnation
+	return s.apply(layer.NewOverlay(false), p)
 }
 
 // replay applies the changelog to a store, starting at an offset.
 func (r *restore) replay(ctx context.Context, s store, from int64) error {
-	l := loader{restore: r, store: s, pending: newOverlay(false), pos: s.position()}
+	l := loader{restore: r, store: s, pending: layer.NewOverlay(false), pos: s.position()}
 	if err := l.replay(ctx, from); err != nil {
 		return err
 	}
@@ -186,26 +191,25 @@ func (r *restore) replay(ctx context.Context, s store, from int64) error {
 }
 
 // replayAll applies the whole changelog to an empty store.
-func (r *restore) replayAll(ctx context.Context, s store) (err error) {
+func (r *restore) replayAll(ctx context.Context, s store) error {
 	d, ok := s.(*diskStore)
 	if !ok || r.start == r.end {
 		return r.replay(ctx, s, r.start)
 	}
-	l := loader{restore: r, store: s, pending: newOverlay(false), pos: s.position(), disk: newDiskRestore(d, 2*int(r.tables.o.BufferBytes))}
-	defer func() { err = errors.Join(err, l.disk.close()) }()
-	if err := l.replay(ctx, r.start); err != nil {
-		return err
-	}
-	l.pos.at = l.tables.now()
-	return l.disk.finish(ctx, l.pos)
+	return d.restore(ctx, 2*int(r.tables.o.BufferBytes), func(sorter *extsort.Sorter) (position, error) {
+		l := loader{restore: r, store: s, pending: layer.NewOverlay(false), pos: s.position(), sorter: sorter}
+		err := l.replay(ctx, r.start)
+		l.pos.at = l.tables.now()
+		return l.pos, err
+	})
 }
 
 // loader applies changelog records to a store in batches.
 type loader struct {
 	*restore
 	store   store
-	pending *overlay
-	disk    *diskRestore // takes the changes instead of pending, if it is not nil
+	pending *layer.Overlay
+	sorter  *extsort.Sorter // takes the changes instead of pending, if it is not nil
 	pos     position
 	// refused is the reason why the records so far cannot be used; a later reset clears it.
 	refused error
@@ -220,14 +224,14 @@ func (l *loader) replay(ctx context.Context, from int64) error {
 
 func (l *loader) record(offset int64, key, value []byte) error {
 	l.tables.crash(CrashDuringRestore)
-	if err := checkKey(key); err != nil {
+	if err := changelog.CheckKey(key); err != nil {
 		return l.refuse(err, "", "", hintOther)
 	}
 	if err := l.apply(key, value); err != nil {
 		return err
 	}
 	l.pos.last = offset
-	if l.pending.size < restoreBytes {
+	if l.pending.Size() < restoreBytes {
 		return nil
 	}
 	return l.flush()
@@ -235,73 +239,67 @@ func (l *loader) record(offset int64, key, value []byte) error {
 
 func (l *loader) apply(key, value []byte) (err error) {
 	switch key[0] {
-	case tagOwner:
+	case changelog.TagOwner:
 		return l.applyOwner(value)
-	case tagReset:
+	case changelog.TagReset:
 		return l.applyReset(value)
-	case tagCheckpoint:
-		l.pos.checkpoint, err = decodeCheckpoint(value)
+	case changelog.TagCheckpoint:
+		l.pos.Checkpoint, err = changelog.DecodeCheckpoint(value)
 		if err != nil {
 			return l.refuse(err, "", "", hintOther)
 		}
 		return nil
 	}
-	if l.disk != nil {
-		return l.disk.add(key, value)
+	if l.sorter != nil {
+		return l.sorter.Add(key, value)
 	}
-	v := tombstone
-	if value != nil {
-		v = l.pending.newValue(value)
-	}
-	_, old := l.pending.write(l.tables.hash(key[0], key[1:]), key[0], key[1:], v)
-	l.pending.freeValue(old)
+	l.pending.Set(l.tables.hasher, key, value)
 	return nil
 }
 
 func (l *loader) applyOwner(value []byte) error {
-	own, err := decodeOwner(value)
+	own, err := changelog.DecodeOwner(value)
 	if err != nil {
 		return l.refuse(err, "", "", hintOther)
 	}
-	l.pos.owner, _ = own.incarnation() // decoding has checked it
+	l.pos.owner, _ = own.ParseIncarnation() // decoding has checked it
 	l.refused = l.checkOwner(own)
 	return nil
 }
 
 // applyReset clears the state: the changelog starts over at a reset record.
 func (l *loader) applyReset(value []byte) error {
-	incarnation, err := decodeReset(value)
+	incarnation, err := changelog.DecodeReset(value)
 	if err != nil {
 		return l.refuse(err, "", "", hintOther)
 	}
 	l.refused = nil
-	l.pending.reset()
-	l.pending.clears = true
-	l.pos.checkpoint, l.pos.owner = emptyCheckpoint, incarnation
-	l.pos.incarnation = incarnation
-	if l.disk != nil {
-		return l.disk.clear()
+	l.pending.Clear()
+	l.pos.Checkpoint, l.pos.owner = changelog.EmptyCheckpoint, incarnation
+	l.pos.Incarnation = incarnation
+	if l.sorter != nil {
+		return l.sorter.Clear()
 	}
 	return nil
 }
 
 func (l *loader) flush() error {
 	if l.refused != nil { // only a reset can follow, or the refusal
-		l.pending.reset()
+		l.pending.Reset()
 		return nil
 	}
 	l.pos.at = l.tables.now()
 	if err := l.store.apply(l.pending, l.pos); err != nil {
 		return err
 	}
-	l.pending.reset()
+	l.pending.Reset()
 	return nil
 }
 
-func (r *restore) checkOwner(found owner) error {
+func (r *restore) checkOwner(found changelog.Owner) error {
 	want := r.tables.o.owner(r.Table.step)
 	if found.Group != want.Group || found.Connector != want.Connector || found.Step != want.Step {
-		return r.refuse(ErrOwner, found.name(), want.name(),
+		return r.refuse(ErrOwner, found.Name(), want.Name(),
 			"configure another state.name for the transform, or another group.id for the worker")
 	}
 	if found.Version != want.Version {
@@ -309,10 +307,6 @@ func (r *restore) checkOwner(found owner) error {
 			"restore the previous settings, or "+r.resetHint())
 	}
 	return nil
-}
-
-func (o owner) name() string {
-	return fmt.Sprintf("group %q, connector %q, transform %q", o.Group, o.Connector, o.Step)
 }
 
 const hintOther = "configure another state.name, or delete the topic if it is not needed"
@@ -328,4 +322,42 @@ func (r *restore) refuse(reason error, found, want, hint string) error {
 		Reason: reason, Step: r.step.Alias, Topic: r.topic, Partition: r.partition,
 		Found: found, Want: want, Hint: hint,
 	}
+}
+
+// checkOffsets refuses state without the offsets of the input that it was built from: the task would read that input again,
+// and count it twice. A table that no record has reached needs none.
+func (r *restore) checkOffsets() error {
+	lacks := r.tables.o.ownership(r.Table.step).LacksOffsets
+	if lacks == nil || !lacks(r.partition) {
+		return nil
+	}
+	used, err := r.used()
+	if err != nil || !used {
+		return err
+	}
+	return r.refuse(ErrNoOffsets, "", "", fmt.Sprintf("they were deleted or have expired, and records that are read again would count twice. Stop the connector. Then set the offsets "+
+		"with PATCH /connectors/%[1]s/offsets?state=keep if you know them, or clear the state with DELETE /connectors/%[1]s/offsets, which computes and writes all results again. "+
+		"If the input has none of the earlier records, set state.offsets.missing=keep", r.tables.o.Connector))
+}
+
+// used reports whether the store has a value, a timer or a stream time.
+func (t *Table) used() (bool, error) {
+	if t.store.position().Stream != math.MinInt64 {
+		return true, nil
+	}
+	if m, ok := t.store.(*memoryStore); ok {
+		return m.data.Size() > 0, nil
+	}
+	c, err := t.store.cursor(nil)
+	if err != nil {
+		return false, t.wrap("scan", err)
+	}
+	var keys layer.Merged // passes over deleted ones
+	keys.Open(nil, nil, c, nil)
+	keys.Seek([]byte{changelog.TagTimer})
+	found := keys.Key() != nil
+	if err := c.Close(); err != nil {
+		return false, t.wrap("scan", err)
+	}
+	return found, nil
 }

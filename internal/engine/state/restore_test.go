@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
 // half is the number of values in each half of history.
@@ -249,25 +250,25 @@ func TestOpenRefusesUnusableChangelogs(t *testing.T) {
 			offsets(o)
 		}, ErrShorter, "found commit 1, expected commit 10"},
 		"an owner with another name": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagOwner, func(b []byte) []byte { return bytes.Replace(b, []byte(`"c"`), []byte(`"d"`), 1) })
+			changeRecord(log, changelog.TagOwner, func(b []byte) []byte { return bytes.Replace(b, []byte(`"c"`), []byte(`"d"`), 1) })
 		}, ErrOwner, `found group "g", connector "d", transform "sum", expected group "g", connector "c", transform "sum"`},
 		"another version of the step": {func(_ *memoryLog, o *Options) {
 			o.Steps[0].Spec.Version = "v2"
 		}, ErrSpecVersion, `found "v1", expected "v2"`},
 		"a newer owner": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagOwner, func(b []byte) []byte { return bytes.Replace(b, []byte(`"format":1`), []byte(`"format":2`), 1) })
+			changeRecord(log, changelog.TagOwner, func(b []byte) []byte { return bytes.Replace(b, []byte(`"format":1`), []byte(`"format":2`), 1) })
 		}, ErrFormat, "format 2"},
 		"a newer checkpoint": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagCheckpoint, func(b []byte) []byte { b[0] = 2; return b })
+			changeRecord(log, changelog.TagCheckpoint, func(b []byte) []byte { b[0] = 2; return b })
 		}, ErrFormat, "format 2"},
 		"a truncated checkpoint": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagCheckpoint, func(b []byte) []byte { return b[:20] })
+			changeRecord(log, changelog.TagCheckpoint, func(b []byte) []byte { return b[:20] })
 		}, ErrCorrupt, "checkpoint of 20 bytes"},
 		"an owner with invalid JSON": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagOwner, func([]byte) []byte { return []byte("{") })
+			changeRecord(log, changelog.TagOwner, func([]byte) []byte { return []byte("{") })
 		}, ErrCorrupt, "decode owner"},
 		"a deleted owner": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagOwner, func([]byte) []byte { return nil })
+			changeRecord(log, changelog.TagOwner, func([]byte) []byte { return nil })
 		}, ErrCorrupt, ""},
 		"a foreign topic": {func(log *memoryLog, _ *Options) {
 			log.partition(oneTopic, 0).records[3].key = []byte("order-17")
@@ -277,7 +278,7 @@ func TestOpenRefusesUnusableChangelogs(t *testing.T) {
 			p.records = p.records[len(p.records)-20:]
 		}, ErrCorrupt, "records without an owner"},
 		"checkpoints of another incarnation": {func(log *memoryLog, _ *Options) {
-			changeRecord(log, tagCheckpoint, func(b []byte) []byte { b[5]++; return b })
+			changeRecord(log, changelog.TagCheckpoint, func(b []byte) []byte { b[5]++; return b })
 		}, ErrCorrupt, "another incarnation"},
 	}
 	for name, c := range cases {

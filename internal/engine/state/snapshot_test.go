@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -37,7 +39,7 @@ func snapshotBytes(t *testing.T) ([]byte, *Table) {
 }
 
 func read(b []byte, table *Table) (*memoryStore, error) {
-	s := newMemoryStore(newHasher(), false)
+	s := newMemoryStore(layer.NewHasher(), false)
 	_, err := readSnapshot(bytes.NewReader(b), s, table.label())
 	return s, err
 }
@@ -45,8 +47,8 @@ func read(b []byte, table *Table) (*memoryStore, error) {
 func TestTruncatedSnapshotIsRejected(t *testing.T) {
 	b, table := snapshotBytes(t)
 	s, err := read(b, table)
-	if err != nil || s.data.index.count != 3 || len(s.data.timers.leaves) != 1 || s.pos.last != 5 || s.pos.commits != 1 {
-		t.Fatalf("%d values at %+v, %v", s.data.index.count, s.pos, err)
+	if err != nil || s.data.Len() != 3 || s.data.Find(0, changelog.TagTimer, changelog.AppendTimer(nil, 5, []byte("t"))) == layer.None || s.pos.last != 5 || s.pos.Commits != 1 {
+		t.Fatalf("%d values at %+v, %v", s.data.Len(), s.pos, err)
 	}
 	for n := range len(b) {
 		if n > 300 && n < len(b)-1500 && n%499 != 0 {
@@ -82,7 +84,7 @@ func TestSnapshotOfOtherStateIsRejected(t *testing.T) {
 	} {
 		want := table.label()
 		change(&want)
-		_, err := readSnapshot(bytes.NewReader(b), newMemoryStore(newHasher(), false), want)
+		_, err := readSnapshot(bytes.NewReader(b), newMemoryStore(layer.NewHasher(), false), want)
 		if !errors.Is(err, errLocal) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -157,7 +159,9 @@ func TestSnapshotIsDue(t *testing.T) {
 		"little, but long ago":             {100, 13, 0, true},
 		"very little of a table, long ago": {1000, 124, 0, false},
 	} {
-		m := &memoryStore{size: c.size, changed: c.changed, begun: c.begun}
+		m := newMemoryStore(layer.NewHasher(), false)
+		m.data.Put([]byte{changelog.TagValue}, make([]byte, c.size-1), layer.None)
+		m.changed, m.begun = c.changed, c.begun
 		if got := tables.due(m, minute); got != c.want {
 			t.Errorf("%s: due is %v", name, got)
 		}
@@ -214,8 +218,8 @@ func TestCloseStopsAtTheEndOfItsContext(t *testing.T) {
 func FuzzReadSnapshot(f *testing.F) {
 	t := &Table{topic: oneTopic, tables: &Tables{o: oneTable(Memory, "", nil)}}
 	var b bytes.Buffer
-	s := newMemoryStore(newHasher(), true)
-	s.put([]byte("\x03key"), []byte("value"), none)
+	s := newMemoryStore(layer.NewHasher(), true)
+	s.data.Put([]byte("\x03key"), []byte("value"), layer.None)
 	t.tables.o.Now = time.Now
 	if _, err := t.writeFrames(context.Background(), s, &b); err != nil {
 		f.Fatal(err)
@@ -225,7 +229,7 @@ func FuzzReadSnapshot(f *testing.F) {
 	f.Add([]byte(snapshotMagic))
 	f.Fuzz(func(tt *testing.T, b []byte) {
 		defer testkit.Bounded(tt, testkit.Small)()
-		s := newMemoryStore(newHasher(), true)
+		s := newMemoryStore(layer.NewHasher(), true)
 		if _, err := readSnapshot(bytes.NewReader(b), s, t.label()); err != nil {
 			return
 		}
@@ -233,9 +237,9 @@ func FuzzReadSnapshot(f *testing.F) {
 		if _, err := t.writeFrames(context.Background(), s, &again); err != nil {
 			tt.Fatal(err)
 		}
-		r := newMemoryStore(newHasher(), true)
-		if _, err := readSnapshot(&again, r, t.label()); err != nil || r.data.index.count != s.data.index.count {
-			tt.Fatalf("%d entries of %d are read again, %v", r.data.index.count, s.data.index.count, err)
+		r := newMemoryStore(layer.NewHasher(), true)
+		if _, err := readSnapshot(&again, r, t.label()); err != nil || r.data.Len() != s.data.Len() {
+			tt.Fatalf("%d entries of %d are read again, %v", r.data.Len(), s.data.Len(), err)
 		}
 	})
 }

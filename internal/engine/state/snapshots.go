@@ -43,10 +43,10 @@ func (t *Tables) due(m *memoryStore, now int64) bool {
 	switch {
 	case m.changed == 0:
 		return false
-	case m.changed >= max(t.o.SnapshotBytes, m.size):
+	case m.changed >= max(t.o.SnapshotBytes, m.data.Size()):
 		return true
 	}
-	return now-m.begun >= t.o.SnapshotEvery.Milliseconds() && m.changed >= m.size/8
+	return now-m.begun >= t.o.SnapshotEvery.Milliseconds() && m.changed >= m.data.Size()/8
 }
 
 func (s *snapshots) busy() bool {
@@ -101,7 +101,7 @@ func (s *snapshots) writeLast(ctx context.Context, t *Tables) error {
 	var errs []error
 	for _, table := range t.tables {
 		m := table.store.(*memoryStore)
-		if m.pos.commits != m.written && m.pos.commits > 0 {
+		if m.pos.Commits != m.written && m.pos.Commits > 0 {
 			errs = append(errs, table.snapshot(ctx))
 		}
 	}

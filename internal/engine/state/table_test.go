@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
 func scan(table *Table, from, to []byte) []string {
@@ -66,28 +68,6 @@ func wantScan(t *testing.T, table *Table, from, to []byte, want ...string) {
 	t.Helper()
 	if got := scan(table, from, to); !slices.Equal(got, want) {
 		t.Fatalf("Scan(%q, %q) = %q, want %q", from, to, got, want)
-	}
-}
-
-// deletedKeys is a layer of deleted keys.
-type deletedKeys struct{ at, moves int }
-
-func (d *deletedKeys) seek([]byte)   {}
-func (d *deletedKeys) next()         { d.at, d.moves = d.at+1, d.moves+1 }
-func (d *deletedKeys) value() []byte { return nil }
-func (d *deletedKeys) key() []byte {
-	if d.at > 1000 {
-		return nil
-	}
-	return fmt.Appendf(nil, "%04d", d.at)
-}
-
-// The keys after the range of a join are those of other records, and many of them have ended.
-func TestIterationDoesNotSearchBeyondItsEnd(t *testing.T) {
-	layer := &deletedKeys{}
-	m := merged{layers: []cursor{layer}, end: []byte("0003")}
-	if m.seek(nil); layer.moves != 3 {
-		t.Errorf("passed %d deleted keys, want the 3 before the end", layer.moves)
 	}
 }
 
@@ -187,11 +167,11 @@ func wantBatch(t *testing.T, tables *Tables, log *memoryLog, want ...string) {
 }
 
 func changeText(k, value []byte) string {
-	if k[0] == tagCheckpoint {
+	if k[0] == changelog.TagCheckpoint {
 		return "checkpoint"
 	}
 	key := fmt.Sprintf("%02x%s", k[0], k[1:])
-	if k[0] == tagTimer {
+	if k[0] == changelog.TagTimer {
 		key = fmt.Sprintf("%02x%x %s", k[0], k[1:9], k[9:])
 	}
 	if value == nil {
@@ -210,7 +190,7 @@ func TestFirstBatchWritesTheOwnerToEachPartition(t *testing.T) {
 	commit(t, tables, log)
 	for _, topic := range []string{"g-c-sum-changelog", "g-c-cart-changelog"} {
 		for _, p := range []int32{0, 3} {
-			if r := log.partition(topic, p).records; !slices.ContainsFunc(r, func(r logRecord) bool { return r.key[0] == tagOwner }) {
+			if r := log.partition(topic, p).records; !slices.ContainsFunc(r, func(r logRecord) bool { return r.key[0] == changelog.TagOwner }) {
 				t.Errorf("no owner in %s, partition %d", topic, p)
 			}
 		}
@@ -403,7 +383,7 @@ func TestOverwrittenValuesAreReleased(t *testing.T) {
 		table.Put([]byte{byte(i % 10)}, value)
 		table.Put([]byte{byte(i % 10)}, value[:50])
 	}
-	if held := table.active.mem.held(); held > 64<<10 {
+	if held := table.active.Held(); held > 64<<10 {
 		t.Fatalf("%d bytes are held for ten keys", held)
 	}
 }

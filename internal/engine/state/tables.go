@@ -5,9 +5,13 @@ package state
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // Tables is the state of one task: a Table for each of its stateful transforms and task partitions. It is
@@ -16,16 +20,16 @@ import (
 // methods of Batch can run concurrently with those of the pipeline. Committed is safe for concurrent use.
 // All other methods must not be called concurrently.
 type Tables struct {
-	hasher
+	hasher layer.Hasher
 	o      Options
-	tables []*Table   // by step, then partition, as in the options
-	cache  *diskCache // shared by disk stores; nil for memory stores
+	tables []*Table      // by step, then partition, as in the options
+	cache  *pebble.Cache // the block cache that disk stores share; nil for memory stores
 
 	undo    []undo
 	pending int64
-	memory  int64  // see Memory
-	scratch blocks // values read from disk stores for the current record
-	batch   *Batch // frozen and not yet applied; nil if none
+	memory  int64        // see Memory
+	scratch layer.Blocks // values read from disk stores for the current record
+	batch   *Batch       // frozen and not yet applied; nil if none
 	err     error
 
 	// mu is held for writing while overlays are swapped, once per commit, and for reading by queries of
@@ -40,14 +44,14 @@ type Tables struct {
 // undoStream and undoClosed stand for the table's stream time and close time, undoFired for the last timer that has fired.
 type undo struct {
 	table *Table
-	key   ref
-	old   ref
+	key   layer.Ref
+	old   layer.Ref
 }
 
 const (
-	undoStream = none
-	undoClosed = tombstone
-	undoFired  = tombstone + 1 // before the first block
+	undoStream = layer.None
+	undoClosed = layer.Tombstone
+	undoFired  = layer.Reserved
 )
 
 // Table returns the table of a step, by its index in Options.Steps, and a task partition. It returns nil if
@@ -79,11 +83,11 @@ func (t *Tables) Begin() Mark {
 func (t *Tables) forget() {
 	for _, u := range t.undo {
 		if u.key > undoFired {
-			u.table.active.freeValue(u.old)
+			u.table.active.FreeValue(u.old)
 		}
 	}
 	t.undo = t.undo[:0]
-	t.scratch.reset()
+	t.scratch.Reset()
 }
 
 // Mark sets a savepoint within the current record. Savepoints nest.
@@ -102,25 +106,26 @@ func (u undo) roll() {
 	t := u.table
 	switch u.key {
 	case undoStream:
-		t.now.stream = int64(u.old)
+		t.now.Stream = int64(u.old)
 		return
 	case undoClosed:
-		t.now.closed = int64(u.old)
+		t.now.Closed = int64(u.old)
 		return
 	case undoFired:
-		t.active.fired, t.last[tagTimer&1].tag = u.old, 0
+		t.active.UndoFire(u.old)
+		t.last[changelog.TagTimer&1].tag = 0
 		return
 	}
 	o := t.active
-	before := o.size
-	v := o.value(u.key)
-	o.replace(u.key, v, u.old)
-	o.freeValue(v)
-	if v != none { // see write
-		t.tables.pending += o.size - before
+	before := o.Size()
+	v := o.Value(u.key)
+	o.Replace(u.key, v, u.old)
+	o.FreeValue(v)
+	if v != layer.None { // see write
+		t.tables.pending += o.Size() - before
 	}
-	if key := o.keyAt(u.key); key[0] == tagTimer {
-		at, _ := decodeTimer(key[1:])
+	if key := o.KeyAt(u.key); key[0] == changelog.TagTimer {
+		at, _ := changelog.DecodeTimer(key[1:])
 		t.low.isSet = false
 		t.low.lower(at, key, false) // the rollback may have restored the timer
 	}
@@ -181,7 +186,7 @@ func (t *Tables) apply() {
 		t.keep(p.table.apply(p))
 		t.crash(CrashInApply)
 		p.table.frozen = nil
-		p.overlay.reset()
+		p.overlay.Reset()
 		p.table.spare = p.overlay
 	}
 	t.batch = nil
@@ -207,11 +212,9 @@ func (t *Tables) keep(err error) {
 // Abort discards all uncommitted changes. The pipeline and the committer must have stopped. Afterwards the
 // tables can be used again from the last commit on.
 func (t *Tables) Abort() {
-	if t.batch != nil && t.batch.committed.Load() {
-		t.apply()
-	}
+	_ = t.Apply() // Err keeps the error
 	t.undo = t.undo[:0]
-	t.scratch.reset()
+	t.scratch.Reset()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.batch = nil
@@ -219,25 +222,6 @@ func (t *Tables) Abort() {
 		table.abort()
 	}
 	t.pending = 0
-}
-
-// Committed returns a copy of the committed value of a key. step is the alias or the state name of a transform.
-// ok is false if there is no such step, partition or key. It may be called from any goroutine. After Close it
-// returns ErrClosed.
-func (t *Tables) Committed(step string, partition int32, key []byte) (value []byte, ok bool, err error) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if t.closed {
-		return nil, false, ErrClosed
-	}
-	i := slices.IndexFunc(t.tables, func(table *Table) bool {
-		s := t.o.Steps[table.step]
-		return table.partition == partition && (s.Alias == step || s.stateName() == step)
-	})
-	if i < 0 {
-		return nil, false, nil
-	}
-	return t.tables[i].readCommitted(key)
 }
 
 // Partitions returns the task partitions of a step that the task owns. It may be called from any
@@ -270,7 +254,7 @@ func (t *Tables) Positions() []Position {
 		p := table.store.position()
 		list = append(list, Position{
 			Step: t.o.Steps[table.step].Alias, Topic: table.topic, Partition: table.partition,
-			Next: p.last + 1, Commits: p.commits,
+			Next: p.last + 1, Commits: p.Commits,
 		})
 	}
 	return list
@@ -279,7 +263,7 @@ func (t *Tables) Positions() []Position {
 // Empty reports whether the task has no committed state yet.
 func (t *Tables) Empty() bool {
 	return !slices.ContainsFunc(t.tables, func(table *Table) bool {
-		return table.store.position().commits > 0
+		return table.store.position().Commits > 0
 	})
 }
 
@@ -308,8 +292,3 @@ func (t *Tables) crash(point string) {
 }
 
 func (t *Tables) now() int64 { return t.o.Now().UnixMilli() }
-
-// wrap adds the operation, the transform and the partition to an error.
-func (t *Table) wrap(what string, err error) error {
-	return fmt.Errorf("%s state of transform %q, partition %d: %w", what, t.tables.o.Steps[t.step].Alias, t.partition, err)
-}

@@ -5,6 +5,9 @@ package state
 import (
 	"bytes"
 	"slices"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // Timers are keys with their own tag that sort by time, then key. So they are rolled back, committed and
@@ -14,7 +17,7 @@ import (
 // Most timers are set after all others, and fire in order. So a timer that fires is not looked up in the layers below
 // the active overlay: they have no more timers up to the last one that has fired. Its tombstone is only written.
 
-var afterTimers = []byte{tagTimer + 1}
+var afterTimers = []byte{changelog.TagTimer + 1}
 
 // timerBound is a lower bound of all timers of a table.
 type timerBound struct {
@@ -47,7 +50,7 @@ func (b *timerBound) pass() {
 func (t *Table) OnTimer(fire func(at int64, key []byte)) { t.fire = fire }
 
 // StreamTime implements connect.State.
-func (t *Table) StreamTime() int64 { return t.now.stream }
+func (t *Table) StreamTime() int64 { return t.now.Stream }
 
 // SetLimit limits the stream time that Advance can reach. It is used if records come from several partitions,
 // whose stream time is that of the slowest one.
@@ -66,9 +69,9 @@ func (t *Table) Advance(ts int64) {
 }
 
 func (t *Table) advance(ts int64) {
-	if ts > t.now.stream {
-		t.tables.undo = append(t.tables.undo, undo{t, undoStream, ref(uint64(t.now.stream))})
-		t.now.stream = ts
+	if ts > t.now.Stream {
+		t.tables.undo = append(t.tables.undo, undo{t, undoStream, layer.Ref(uint64(t.now.Stream))})
+		t.now.Stream = ts
 	}
 }
 
@@ -78,7 +81,7 @@ func (t *Table) FireDue() {
 	if t.firing {
 		panic("state: FireDue called by a timer")
 	}
-	if t.low.none || len(t.low.key) > 0 && t.low.at > t.now.stream {
+	if t.low.none || len(t.low.key) > 0 && t.low.at > t.now.Stream {
 		return
 	}
 	t.firing = true
@@ -92,7 +95,7 @@ func (t *Table) FireDue() {
 		}
 		t.boundKey = next.key
 	}()
-	for (next.isSet || t.seekTimer(&next)) && next.at <= t.now.stream {
+	for (next.isSet || t.seekTimer(&next)) && next.at <= t.now.Stream {
 		t.endTimer(next.key[1:])
 		t.fired = append(t.fired[:0], next.key[9:]...)
 		at := next.at
@@ -139,65 +142,41 @@ func (t *Table) Release(release func(at int64, key []byte) (fire bool)) {
 
 // endTimer deletes a timer that fires, after all earlier ones.
 func (t *Table) endTimer(rest []byte) {
-	l := t.find(tagTimer, rest)
-	if l.active != none {
-		t.write(tagTimer, rest, tombstone)
+	l := t.find(changelog.TagTimer, rest)
+	if l.active != layer.None {
+		t.write(changelog.TagTimer, rest, layer.Tombstone)
 		return
 	}
-	o := t.active
-	t.tables.undo = append(t.tables.undo, undo{t, undoFired, o.fired})
-	o.fired = o.newEntry(tagTimer, rest)
-	o.written = append(o.written, written{o.fired, none})
-	t.set(o.fired, tombstone)
+	k, previous := t.active.Fire(rest)
+	t.tables.undo = append(t.tables.undo, undo{t, undoFired, previous})
+	t.set(k, layer.Tombstone)
 	l.below = fired
-}
-
-// hasFired reports whether a timer of the layers below has fired.
-func (o *overlay) hasFired(rest []byte) bool {
-	return o.fired != none && bytes.Compare(rest, o.keyAt(o.fired)[1:]) <= 0
 }
 
 // seekTimer moves the bound to the first timer at or after it.
 func (t *Table) seekTimer(b *timerBound) bool {
 	w := &t.walk
-	m, c, err := w.open(t, afterTimers)
+	c, err := w.open(t, afterTimers)
 	if err != nil {
 		t.fail("scan timers", err)
 		b.none = true
 		return false
 	}
 	if len(b.key) == 0 {
-		b.key = append(b.key, tagTimer)
+		b.key = append(b.key, changelog.TagTimer)
 	}
-	from := b.key
-	w.active.seek(from)
-	from = w.afterFired(t.active, from)
-	if t.frozen != nil {
-		w.frozen.seek(from)
-		from = w.afterFired(t.frozen, from)
-	}
-	c.seek(from)
-	m.settle()
-	key := m.key()
-	if key == nil || key[0] != tagTimer {
+	w.SeekTimer(b.key)
+	key := w.Key()
+	if key == nil || key[0] != changelog.TagTimer {
 		b.none = true
 	} else {
-		at, _ := decodeTimer(key[1:])
+		at, _ := changelog.DecodeTimer(key[1:])
 		b.set(at, key, true)
 	}
-	if err := c.close(); err != nil {
+	if err := c.Close(); err != nil {
 		t.fail("scan timers", err)
 	}
 	return !b.none
-}
-
-// afterFired returns the first key at or after from that the layers below an overlay can have.
-func (w *walk) afterFired(o *overlay, from []byte) []byte {
-	if !o.hasFired(from[1:]) {
-		return from
-	}
-	w.from = append(append(w.from[:0], o.keyAt(o.fired)...), 0)
-	return w.from
 }
 
 // Waits reports whether there may be a timer that is not due yet.
@@ -206,8 +185,8 @@ func (t *Table) Waits() bool { return !t.low.none }
 // SetTimer implements connect.State.
 func (t *Table) SetTimer(at int64, key []byte) {
 	t.timerKey(at, key)
-	if !t.has(tagTimer, t.timer[1:]) {
-		t.put(tagTimer, t.timer[1:], nil)
+	if !t.has(changelog.TagTimer, t.timer[1:]) {
+		t.put(changelog.TagTimer, t.timer[1:], nil)
 	}
 	t.low.lower(at, t.timer, true)
 }
@@ -215,10 +194,10 @@ func (t *Table) SetTimer(at int64, key []byte) {
 // DeleteTimer implements connect.State.
 func (t *Table) DeleteTimer(at int64, key []byte) {
 	t.timerKey(at, key)
-	t.remove(tagTimer, t.timer[1:])
+	t.remove(changelog.TagTimer, t.timer[1:])
 	t.low.isSet = false
 }
 
 func (t *Table) timerKey(at int64, key []byte) {
-	t.timer = appendTimer(append(t.timer[:0], tagTimer), at, key)
+	t.timer = changelog.AppendTimer(append(t.timer[:0], changelog.TagTimer), at, key)
 }

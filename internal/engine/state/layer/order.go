@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package layer
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ type order struct {
 // sortedKey is a key and its prefix, which decides most comparisons.
 type sortedKey struct {
 	prefix keyPrefix
-	ref    ref
+	ref    Ref
 }
 
 // keyPrefix sorts like the first 16 bytes after the tag: the time of a timer and the beginning of its key. Keys with the
@@ -50,7 +50,7 @@ func prefixOf(b []byte) uint64 {
 }
 
 // compare compares the key of e with another one, whose prefix is p.
-func (e *sortedKey) compare(p keyPrefix, rest []byte, mem *blocks) int {
+func (e *sortedKey) compare(p keyPrefix, rest []byte, mem *Blocks) int {
 	if e.prefix.first != p.first {
 		return cmp.Compare(e.prefix.first, p.first)
 	}
@@ -61,7 +61,7 @@ func (e *sortedKey) compare(p keyPrefix, rest []byte, mem *blocks) int {
 }
 
 // find returns the position of the first key at or after the given one.
-func (o *order) find(rest []byte, mem *blocks) (leaf, pos int) {
+func (o *order) find(rest []byte, mem *Blocks) (leaf, pos int) {
 	p := keyPrefixOf(rest)
 	// The position is in the last leaf that starts before the key, or directly after that leaf.
 	low, high := 0, len(o.firsts)
@@ -95,7 +95,7 @@ func (o *order) find(rest []byte, mem *blocks) (leaf, pos int) {
 }
 
 // findNear is find for a key that is probably at or directly after a previous position.
-func (o *order) findNear(leaf, pos int, rest []byte, mem *blocks) (int, int) {
+func (o *order) findNear(leaf, pos int, rest []byte, mem *Blocks) (int, int) {
 	if leaf < len(o.leaves) {
 		l, p := o.leaves[leaf], keyPrefixOf(rest)
 		for at := pos; at < min(pos+2, len(l)); at++ {
@@ -111,24 +111,24 @@ func (o *order) findNear(leaf, pos int, rest []byte, mem *blocks) (int, int) {
 	return o.find(rest, mem)
 }
 
-// lookUp returns the ref of a key, or none.
-func (o *order) lookUp(rest []byte, mem *blocks) ref {
+// lookUp returns the ref of a key, or None.
+func (o *order) lookUp(rest []byte, mem *Blocks) Ref {
 	if len(o.leaves) == 0 {
-		return none
+		return None
 	}
 	leaf, pos := o.end()
 	if o.leaves[leaf][pos-1].compare(keyPrefixOf(rest), rest, mem) < 0 { // most timers are later than all others
-		return none
+		return None
 	}
 	leaf, pos = o.find(rest, mem)
 	if k, ok := o.get(leaf, pos); ok && string(mem.keyAt(k)[1:]) == string(rest) {
 		return k
 	}
-	return none
+	return None
 }
 
 // insert adds the ref of a new key.
-func (o *order) insert(r ref, mem *blocks) {
+func (o *order) insert(r Ref, mem *Blocks) {
 	rest := mem.keyAt(r)[1:]
 	e := sortedKey{keyPrefixOf(rest), r}
 	if len(o.leaves) == 0 {
@@ -170,7 +170,7 @@ func (o *order) end() (leaf, pos int) {
 }
 
 // remove removes the ref of an existing key.
-func (o *order) remove(rest []byte, mem *blocks) {
+func (o *order) remove(rest []byte, mem *Blocks) {
 	leaf, pos := o.find(rest, mem)
 	if pos == 0 { // such as the timer that fires
 		o.leaves[leaf] = o.leaves[leaf][1:]
@@ -186,15 +186,15 @@ func (o *order) remove(rest []byte, mem *blocks) {
 }
 
 // replace replaces the ref of an existing key by another one.
-func (o *order) replace(rest []byte, by ref, mem *blocks) {
+func (o *order) replace(rest []byte, by Ref, mem *Blocks) {
 	leaf, pos := o.find(rest, mem)
 	o.leaves[leaf][pos].ref = by
 }
 
 // get returns the ref at a position, and false after the last one.
-func (o *order) get(leaf, pos int) (ref, bool) {
+func (o *order) get(leaf, pos int) (Ref, bool) {
 	if leaf >= len(o.leaves) || pos >= len(o.leaves[leaf]) {
-		return none, false
+		return None, false
 	}
 	return o.leaves[leaf][pos].ref, true
 }

@@ -5,12 +5,15 @@ package state
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
-const resetLen = 1 + 8
+// The functions in this file work on a changelog without opening the state.
 
 // Change is one changelog record.
 type Change struct {
@@ -26,17 +29,7 @@ func Reset() Change {
 	var b [8]byte
 	rand.Read(b[:]) // never fails
 	incarnation := max(binary.BigEndian.Uint64(b[:]), 1)
-	return Change{Key: []byte{tagReset}, Value: binary.BigEndian.AppendUint64([]byte{format}, incarnation)}
-}
-
-func decodeReset(b []byte) (incarnation uint64, err error) {
-	if len(b) > 0 && b[0] > format {
-		return 0, fmt.Errorf("%w: format %d", ErrFormat, b[0])
-	}
-	if len(b) != resetLen || b[0] != format {
-		return 0, fmt.Errorf("%w: reset record of %d bytes", ErrCorrupt, len(b))
-	}
-	return binary.BigEndian.Uint64(b[1:]), nil
+	return Change{Key: []byte{changelog.TagReset}, Value: changelog.EncodeReset(incarnation)}
 }
 
 // HasState reports whether a changelog partition contains a committed batch after the last reset. It reads the
@@ -48,8 +41,8 @@ func HasState(ctx context.Context, log Changelog, topic string, partition int32)
 	}
 	found := false
 	_, err = log.Replay(ctx, topic, partition, start, func(_ int64, key, _ []byte) error {
-		if len(key) == 1 && key[0] <= tagReset {
-			found = key[0] != tagReset
+		if len(key) == 1 && key[0] <= changelog.TagReset {
+			found = key[0] != changelog.TagReset
 		}
 		return nil
 	})
@@ -64,13 +57,13 @@ func Owner(ctx context.Context, log Changelog, topic string) (group, connector s
 		return "", "", false, err
 	}
 	_, err = log.Replay(ctx, topic, 0, start, func(_ int64, key, value []byte) error {
-		if checkKey(key) != nil {
+		if changelog.CheckKey(key) != nil {
 			return errFound // not a changelog
 		}
-		if key[0] != tagOwner {
+		if key[0] != changelog.TagOwner {
 			return nil
 		}
-		if own, err := decodeOwner(value); err == nil {
+		if own, err := changelog.DecodeOwner(value); err == nil {
 			group, connector, ok = own.Group, own.Connector, true
 		}
 		return errFound
@@ -79,4 +72,33 @@ func Owner(ctx context.Context, log Changelog, topic string) (group, connector s
 		err = nil
 	}
 	return group, connector, ok, err
+}
+
+// Translate returns the value of a changelog record for the copy of the changelog on another cluster. The copy is another
+// incarnation of the state: its offsets differ, so that local stores must not be used with both.
+func Translate(key, value []byte, cluster string) ([]byte, error) {
+	if err := changelog.CheckKey(key); err != nil || value == nil || key[0] == changelog.TagTimer || key[0] == changelog.TagValue {
+		return value, err
+	}
+	switch key[0] {
+	case changelog.TagOwner:
+		o, err := changelog.DecodeOwner(value)
+		if err != nil {
+			return nil, err
+		}
+		n, _ := o.ParseIncarnation() // decoding has checked it
+		o.Incarnation = changelog.IncarnationText(incarnationOn(cluster, n))
+		return o.Encode(), nil
+	case changelog.TagCheckpoint:
+		c, err := changelog.DecodeCheckpoint(value)
+		c.Incarnation = incarnationOn(cluster, c.Incarnation)
+		return c.Encode(), err
+	}
+	n, err := changelog.DecodeReset(value)
+	return changelog.EncodeReset(incarnationOn(cluster, n)), err
+}
+
+func incarnationOn(cluster string, n uint64) uint64 {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%016x %s", n, cluster))
+	return max(binary.BigEndian.Uint64(sum[:]), 1)
 }

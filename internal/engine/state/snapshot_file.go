@@ -4,14 +4,20 @@ package state
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
+	"github.com/connectd/connectd/internal/engine/state/layer"
 )
 
 // A snapshot file consists of a magic number and frames. A frame has the length of its content, the CRC-32C of
@@ -28,23 +34,6 @@ const (
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// filePosition is the JSON form of a position in local stores.
-type filePosition struct {
-	Head  []byte `json:"head"`
-	Owner uint64 `json:"owner"`
-	Last  int64  `json:"last"`
-	At    int64  `json:"at"`
-}
-
-func (p position) file() filePosition {
-	return filePosition{Head: p.checkpoint.encode(), Owner: p.owner, Last: p.last, At: p.at}
-}
-
-func (f filePosition) position() (position, error) {
-	h, err := decodeCheckpoint(f.Head)
-	return position{checkpoint: h, owner: f.Owner, last: f.Last, at: f.At}, err
-}
 
 // snapshotHeader is the first frame of a snapshot. Position is that of the store when writing started. Entries
 // may be newer; the changelog is replayed from Position.
@@ -133,7 +122,7 @@ func (t *Table) writeFrames(ctx context.Context, s *memoryStore, f io.Writer) (c
 	if err := w.json(frameFooter, snapshotFooter{w.frames, end.file()}); err != nil {
 		return 0, err
 	}
-	return begin.commits, w.w.Flush()
+	return begin.Commits, w.w.Flush()
 }
 
 func (t *Table) committedPosition(s *memoryStore) position {
@@ -174,21 +163,22 @@ func (e *entryWalk) appendTo(buf []byte, t *Table, s *memoryStore) []byte {
 	t.tables.mu.RLock()
 	defer t.tables.mu.RUnlock()
 	if !e.indexed {
-		e.next, e.indexed = s.data.index.walk(e.next, func(k ref) bool {
-			buf = appendEntry(buf, s.data.keyAt(k), s.data.valueAt(k))
+		e.next, e.indexed = s.data.Walk(e.next, func(k layer.Ref) bool {
+			buf = appendEntry(buf, s.data.KeyAt(k), s.data.ValueAt(k))
 			return len(buf) < frameBytes
 		})
-		e.timer = []byte{tagTimer}
+		e.timer = []byte{changelog.TagTimer}
 		return buf
 	}
-	c := newPackedCursor(&s.data)
-	for c.seek(e.timer); len(buf) < frameBytes; c.next() {
-		key := c.key()
+	var c layer.MapCursor
+	c.Open(&s.data, nil)
+	for c.Seek(e.timer); len(buf) < frameBytes; c.Next() {
+		key := c.Key()
 		if key == nil {
 			e.done = true
 			break
 		}
-		buf = appendEntry(buf, key, c.value())
+		buf = appendEntry(buf, key, c.Value())
 		e.timer = append(append(e.timer[:0], key...), 0)
 	}
 	return buf
@@ -206,4 +196,142 @@ func syncDir(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// loadSnapshot reads the table's snapshot into a new store.
+func (t *Table) loadSnapshot() (store, position, error) {
+	f, err := os.Open(t.path(snapshotSuffix))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, position{}, errNoLocal
+	}
+	if err != nil {
+		return nil, position{}, fmt.Errorf("%w: %w", errLocal, err)
+	}
+	defer f.Close()
+	s := newMemoryStore(t.tables.hasher, t.ordered)
+	known, err := readSnapshot(bufio.NewReaderSize(f, 2*frameBytes), s, t.label())
+	if err != nil {
+		return nil, position{}, fmt.Errorf("%w: read %s: %w", errLocal, f.Name(), err)
+	}
+	s.written = s.pos.Commits
+	return s, known, nil
+}
+
+// readSnapshot reads a snapshot into a store, and returns the position of the footer.
+func readSnapshot(r io.Reader, s *memoryStore, want label) (known position, err error) {
+	var magic [len(snapshotMagic)]byte
+	if _, err := io.ReadFull(r, magic[:]); err != nil {
+		return known, err
+	}
+	if string(magic[:]) != snapshotMagic {
+		return known, errors.New("not a snapshot file")
+	}
+	in := snapshotReader{r: r}
+	var h snapshotHeader
+	if err := in.json(frameHeader, &h); err != nil {
+		return known, err
+	}
+	if err := h.Label.check(want); err != nil {
+		return known, err
+	}
+	if s.pos, err = h.Position.position(); err != nil {
+		return known, err
+	}
+	for {
+		content, err := in.next()
+		if err != nil {
+			return known, err
+		}
+		if content[0] == frameEntries {
+			if err := s.load(content[1:]); err != nil {
+				return known, err
+			}
+			continue
+		}
+		return in.footer(content)
+	}
+}
+
+// load adds the entries of a frame to the store.
+func (s *memoryStore) load(b []byte) error {
+	for len(b) > 0 {
+		key, rest, ok := cutBytes(b)
+		if !ok {
+			return errors.New("truncated entry")
+		}
+		value, rest, ok := cutBytes(rest)
+		if !ok {
+			return errors.New("truncated entry")
+		}
+		if err := changelog.CheckKey(key); err != nil {
+			return err
+		}
+		s.data.Put(key, value, layer.None)
+		b = rest
+	}
+	return nil
+}
+
+func cutBytes(b []byte) (field, rest []byte, ok bool) {
+	n, k := binary.Uvarint(b)
+	if k <= 0 || n > uint64(len(b)-k) {
+		return nil, nil, false
+	}
+	return b[k : k+int(n)], b[k+int(n):], true
+}
+
+// snapshotReader reads the frames of a snapshot.
+type snapshotReader struct {
+	r      io.Reader
+	frames int
+	buf    bytes.Buffer
+}
+
+// next returns the content of the next frame, which is never empty. It is valid until the next call.
+func (r *snapshotReader) next() ([]byte, error) {
+	var h [frameHeaderLen]byte
+	if _, err := io.ReadFull(r.r, h[:]); err != nil {
+		return nil, fmt.Errorf("read frame %d: %w", r.frames, err)
+	}
+	n := int64(binary.LittleEndian.Uint32(h[:]))
+	// The length may be corrupt, so do not allocate it in advance.
+	r.buf.Reset()
+	if _, err := io.CopyN(&r.buf, r.r, n); err != nil {
+		return nil, fmt.Errorf("read frame %d: %w", r.frames, err)
+	}
+	b := r.buf.Bytes()
+	if n == 0 || crc32.Checksum(b, castagnoli) != binary.LittleEndian.Uint32(h[4:]) {
+		return nil, fmt.Errorf("frame %d is corrupt", r.frames)
+	}
+	r.frames++
+	return b, nil
+}
+
+func (r *snapshotReader) json(kind byte, v any) error {
+	content, err := r.next()
+	if err != nil {
+		return err
+	}
+	if content[0] != kind {
+		return fmt.Errorf("frame %d has unexpected type %q", r.frames-1, content[0])
+	}
+	return json.Unmarshal(content[1:], v)
+}
+
+// footer reads the last frame; nothing may follow it.
+func (r *snapshotReader) footer(content []byte) (known position, err error) {
+	var f snapshotFooter
+	if content[0] != frameFooter {
+		return known, fmt.Errorf("frame %d has unexpected type %q", r.frames-1, content[0])
+	}
+	if err := json.Unmarshal(content[1:], &f); err != nil {
+		return known, err
+	}
+	if f.Frames != r.frames-1 {
+		return known, fmt.Errorf("found %d of %d frames", r.frames-1, f.Frames)
+	}
+	if n, _ := io.Copy(io.Discard, r.r); n != 0 {
+		return known, fmt.Errorf("%d bytes after the end", n)
+	}
+	return f.Position.position()
 }

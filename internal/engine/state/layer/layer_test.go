@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package layer
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/connectd/connectd/internal/engine/state/changelog"
 )
 
 // collide is a mask that keeps three bits of a hash: the two highest ones and the lowest one that an index uses.
@@ -19,22 +24,22 @@ func TestStoreBehavesLikeAMapDespiteCollisions(t *testing.T) {
 	for name, mask := range map[string]uint64{"all bits": ^uint64(0), "three bits": collide, "none": 0, "the last home": 1 << 40} {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				h := newHasher()
+				h := NewHasher()
 				h.mask = mask
-				s := newMemoryStore(h, true)
+				s := NewMap(h, true)
 				model := map[string]string{}
 				key := rapid.Custom(func(t *rapid.T) string { return "\x03" + rapid.StringN(0, 2, 4).Draw(t, "key") })
 				t.Repeat(map[string]func(*rapid.T){
 					"put": func(t *rapid.T) {
 						k, v := key.Draw(t, "k"), string(rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "v"))
-						_, at, _ := s.get(s.hash(k[0], []byte(k[1:])), k[0], []byte(k[1:]), nil)
-						s.put([]byte(k), []byte(v), rapid.SampledFrom([]ref{none, at}).Draw(t, "at"))
+						_, at := get(s, k)
+						s.Put([]byte(k), []byte(v), rapid.SampledFrom([]Ref{None, at}).Draw(t, "at"))
 						model[k] = v
 					},
 					"remove": func(t *rapid.T) {
 						k := key.Draw(t, "k")
-						_, at, _ := s.get(s.hash(k[0], []byte(k[1:])), k[0], []byte(k[1:]), nil)
-						s.remove([]byte(k), rapid.SampledFrom([]ref{none, at}).Draw(t, "at"))
+						_, at := get(s, k)
+						s.remove([]byte(k), rapid.SampledFrom([]Ref{None, at}).Draw(t, "at"))
 						delete(model, k)
 					},
 					"remove one": func(t *rapid.T) {
@@ -42,7 +47,7 @@ func TestStoreBehavesLikeAMapDespiteCollisions(t *testing.T) {
 							return
 						}
 						k := rapid.SampledFrom(slices.Sorted(maps.Keys(model))).Draw(t, "k")
-						s.remove([]byte(k), none)
+						s.remove([]byte(k), None)
 						delete(model, k)
 					},
 					"": func(t *rapid.T) { checkStore(t, s, model) },
@@ -52,29 +57,40 @@ func TestStoreBehavesLikeAMapDespiteCollisions(t *testing.T) {
 	}
 }
 
-func checkStore(t *rapid.T, s *memoryStore, model map[string]string) {
+// get returns the value of a key and where the map has it.
+func get(m *Map, key string) ([]byte, Ref) {
+	rest := []byte(key[1:])
+	at := m.Find(m.hasher.Hash(key[0], rest), key[0], rest)
+	if at == None {
+		return nil, Absent
+	}
+	return m.ValueAt(at), at
+}
+
+func checkStore(t *rapid.T, s *Map, model map[string]string) {
 	size := 0
 	for k, v := range model {
-		got, at, _ := s.get(s.hash(k[0], []byte(k[1:])), k[0], []byte(k[1:]), nil)
-		if at == absent || string(got) != v {
+		got, at := get(s, k)
+		if at == Absent || string(got) != v {
 			t.Fatalf("get(%q) = %q, at %d, want %q", k, got, at, v)
 		}
 		size += len(k) + len(v)
 	}
-	if s.data.index.count != len(model) || s.size != int64(size) {
-		t.Fatalf("%d keys of %d bytes, want %d of %d", s.data.index.count, s.size, len(model), size)
+	if s.index.count != len(model) || s.size != int64(size) {
+		t.Fatalf("%d keys of %d bytes, want %d of %d", s.index.count, s.size, len(model), size)
 	}
 	var walked, ordered []string
 	for next, done := uint64(0), false; !done; {
-		next, done = s.data.index.walk(next, func(k ref) bool {
-			walked = append(walked, string(s.data.keyAt(k)))
+		next, done = s.Walk(next, func(k Ref) bool {
+			walked = append(walked, string(s.KeyAt(k)))
 			return false // stop as often as possible
 		})
 	}
 	slices.Sort(walked)
-	c := newPackedCursor(&s.data)
-	for c.seek(nil); c.key() != nil; c.next() {
-		ordered = append(ordered, string(c.key()))
+	var c MapCursor
+	c.Open(s, nil)
+	for c.Seek(nil); c.Key() != nil; c.Next() {
+		ordered = append(ordered, string(c.Key()))
 	}
 	want := slices.Sorted(maps.Keys(model))
 	if !slices.Equal(walked, want) || !slices.Equal(ordered, want) {
@@ -87,27 +103,29 @@ func checkStore(t *rapid.T, s *memoryStore, model map[string]string) {
 func TestWalkVisitsEachRemainingKeyOnce(t *testing.T) {
 	for name, mask := range map[string]uint64{"all bits": ^uint64(0), "few bits": 0xff << 56, "three bits": collide} {
 		t.Run(name, func(t *testing.T) {
-			h := newHasher()
+			h := NewHasher()
 			h.mask = mask
-			s := newMemoryStore(h, false)
-			key := func(kind byte, i int) []byte { return append([]byte{tagValue, kind}, benchKey(i)...) }
+			s := NewMap(h, false)
+			key := func(kind byte, i int) []byte {
+				return binary.BigEndian.AppendUint64([]byte{changelog.TagValue, kind}, uint64(i))
+			}
 			for i := range 300 {
-				s.put(key('s', i), nil, none)
-				s.put(key('g', i), nil, none)
+				s.Put(key('s', i), nil, None)
+				s.Put(key('g', i), nil, None)
 			}
 			met := map[string]int{}
 			steps := 0
 			for next, done := uint64(0), false; !done; steps++ {
-				next, done = s.data.index.walk(next, func(k ref) bool {
-					met[string(s.data.keyAt(k))]++
+				next, done = s.Walk(next, func(k Ref) bool {
+					met[string(s.KeyAt(k))]++
 					return false
 				})
 				if steps >= 300 {
 					continue
 				}
-				s.remove(key('g', steps), none)
+				s.remove(key('g', steps), None)
 				for j := range 10 {
-					s.put(key('n', 10*steps+j), nil, none)
+					s.Put(key('n', 10*steps+j), nil, None)
 				}
 			}
 			for i := range 300 {
@@ -127,50 +145,49 @@ func TestSortedKeysSplitAndRemoveLeaves(t *testing.T) {
 		"scattered": func(i int) int { return i * 1021 % n },
 	} {
 		t.Run(name, func(t *testing.T) {
-			var e packed
-			e.scans = true
-			h := newHasher()
+			h := NewHasher()
+			e := NewMap(h, true)
 			key := func(i int) []byte { return []byte{byte(i >> 8), byte(i)} }
 			for i := range n {
 				k := key(at(i))
-				e.insert(h.hash(tagValue, k), tagValue, k, k)
+				e.insert(h.Hash(changelog.TagValue, k), changelog.TagValue, k, k)
 			}
-			checkOrder(t, &e, 0, n, key)
+			checkOrder(t, e, 0, n, key)
 			if name == "rising" && len(e.values.leaves) != n/leafSize {
 				t.Fatalf("%d leaves for rising keys, want full ones", len(e.values.leaves))
 			}
 			for i := range n {
 				if at(i) < n/2 {
 					k := key(at(i))
-					hash := h.hash(tagValue, k)
-					e.remove(hash, e.find(hash, tagValue, k))
+					e.remove(append([]byte{changelog.TagValue}, k...), e.Find(h.Hash(changelog.TagValue, k), changelog.TagValue, k))
 				}
 			}
-			checkOrder(t, &e, n/2, n, key)
+			checkOrder(t, e, n/2, n, key)
 		})
 	}
 }
 
-func checkOrder(t *testing.T, e *packed, from, to int, key func(int) []byte) {
+func checkOrder(t *testing.T, e *Map, from, to int, key func(int) []byte) {
 	t.Helper()
-	c := newPackedCursor(e)
-	c.seek(nil)
+	var c MapCursor
+	c.Open(e, nil)
+	c.Seek(nil)
 	for i := from; i < to; i++ {
-		if !bytes.Equal(c.key(), append([]byte{tagValue}, key(i)...)) || !bytes.Equal(c.value(), key(i)) {
-			t.Fatalf("key %d is %x with value %x", i, c.key(), c.value())
+		if !bytes.Equal(c.Key(), append([]byte{changelog.TagValue}, key(i)...)) || !bytes.Equal(c.Value(), key(i)) {
+			t.Fatalf("key %d is %x with value %x", i, c.Key(), c.Value())
 		}
-		c.next()
+		c.Next()
 	}
-	if c.key() != nil {
-		t.Fatalf("key %x after the last", c.key())
+	if c.Key() != nil {
+		t.Fatalf("key %x after the last", c.Key())
 	}
 }
 
 func TestBlocksDoNotOverlap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var b blocks
+		var b Blocks
 		type block struct {
-			r    ref
+			r    Ref
 			n    int
 			fill byte
 		}
@@ -179,7 +196,7 @@ func TestBlocksDoNotOverlap(t *testing.T) {
 			"alloc": func(t *rapid.T) {
 				n := rapid.OneOf(rapid.IntRange(1, 200), rapid.IntRange(1, 70_000)).Draw(t, "n")
 				blk := block{b.alloc(n), n, rapid.Byte().Draw(t, "fill")}
-				if blk.r <= tombstone || uint64(blk.r) > refMask {
+				if blk.r <= Tombstone || uint64(blk.r) > refMask {
 					t.Fatalf("ref %d", blk.r)
 				}
 				copy(b.at(blk.r)[:n], bytes.Repeat([]byte{blk.fill}, n))
@@ -195,7 +212,7 @@ func TestBlocksDoNotOverlap(t *testing.T) {
 			},
 			"reset": func(t *rapid.T) {
 				if rapid.IntRange(0, 9).Draw(t, "really") == 0 {
-					b.reset()
+					b.Reset()
 					held = nil
 				}
 			},
@@ -225,15 +242,60 @@ func TestSizeClassesFitTheirBlocks(t *testing.T) {
 }
 
 func TestReleasedMemoryIsReused(t *testing.T) {
-	s := newMemoryStore(newHasher(), false)
+	s := NewMap(NewHasher(), false)
 	value := make([]byte, 1000)
 	for i := range 200_000 {
-		s.put([]byte{tagValue, byte(i % 50)}, value[:i%1000], none)
+		s.Put([]byte{changelog.TagValue, byte(i % 50)}, value[:i%1000], None)
 		if i%3 == 0 {
-			s.remove([]byte{tagValue, byte(i % 50)}, none)
+			s.remove([]byte{changelog.TagValue, byte(i % 50)}, None)
 		}
 	}
-	if held := s.data.mem.held(); held > 1<<20 {
+	if held := s.mem.held(); held > 1<<20 {
 		t.Fatalf("%d bytes are held for 50 keys", held)
+	}
+}
+
+// BenchmarkBytesPerKey reports the memory for a key of 16 bytes with a value of 64 bytes.
+func BenchmarkBytesPerKey(b *testing.B) {
+	const keys = 1_000_000
+	for range b.N {
+		before := heap()
+		s := NewMap(NewHasher(), false)
+		value := make([]byte, 64)
+		for i := range keys {
+			s.Put(binary.BigEndian.AppendUint64(append(make([]byte, 0, 17), changelog.TagValue)[:9], uint64(i)), value, None)
+		}
+		b.ReportMetric(float64(heap()-before)/keys, "B/key")
+		runtime.KeepAlive(s)
+	}
+}
+
+func heap() uint64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
+}
+
+// deletedKeys is a layer of deleted keys.
+type deletedKeys struct{ at, moves int }
+
+func (d *deletedKeys) Seek([]byte)   {}
+func (d *deletedKeys) Next()         { d.at, d.moves = d.at+1, d.moves+1 }
+func (d *deletedKeys) Value() []byte { return nil }
+func (d *deletedKeys) Key() []byte {
+	if d.at > 1000 {
+		return nil
+	}
+	return fmt.Appendf(nil, "%04d", d.at)
+}
+
+// The keys after the range of a join are those of other records, and many of them have ended.
+func TestIterationDoesNotSearchBeyondItsEnd(t *testing.T) {
+	layer := &deletedKeys{}
+	var m Merged
+	m.Open(nil, nil, layer, []byte("0003"))
+	if m.Seek(nil); layer.moves != 3 {
+		t.Errorf("passed %d deleted keys, want the 3 before the end", layer.moves)
 	}
 }

@@ -4,15 +4,10 @@ package state
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"math"
 	"os"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/connectd/connectd/internal/testkit"
 )
 
 // golden compares a text with a file in testdata. The -update flag writes the file.
@@ -66,23 +61,6 @@ func TestChangelogFormat(t *testing.T) {
 	golden(t, "changelog.golden", b.String())
 }
 
-func TestTimerKeysSortByTime(t *testing.T) {
-	times := []int64{math.MinInt64, -1000, -1, 0, 1, 255, 256, 1_500_000_000_000, math.MaxInt64}
-	var keys []string
-	for _, at := range times {
-		for _, key := range []string{"", "\x00", "a", "ab", "\xff"} {
-			b := appendTimer(nil, at, []byte(key))
-			keys = append(keys, string(b))
-			if gotAt, gotKey := decodeTimer(b); gotAt != at || string(gotKey) != key {
-				t.Errorf("timer %d %q was decoded as %d %q", at, key, gotAt, gotKey)
-			}
-		}
-	}
-	if !slices.IsSorted(keys) {
-		t.Errorf("keys are not in order: %q", keys)
-	}
-}
-
 func TestTopicName(t *testing.T) {
 	long := strings.Repeat("n", 300)
 	for _, c := range []struct{ group, connector, name, want string }{
@@ -116,53 +94,4 @@ func TestTopicConfigKeepsTheLatestValues(t *testing.T) {
 			t.Errorf("%s = %s, want %s", key, c[key], want)
 		}
 	}
-}
-
-func FuzzDecodeCheckpoint(f *testing.F) {
-	f.Add(emptyCheckpoint.encode())
-	f.Add(checkpoint{1, 2, -3, 4}.encode())
-	f.Add([]byte{2})
-	f.Add([]byte(nil))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		defer testkit.Bounded(t, testkit.Small)()
-		h, err := decodeCheckpoint(b)
-		if err == nil && !bytes.Equal(h.encode(), b) {
-			t.Fatalf("%x is encoded as %x", b, h.encode())
-		}
-		if err != nil && !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat) {
-			t.Fatal(err)
-		}
-	})
-}
-
-func FuzzDecodeOwner(f *testing.F) {
-	f.Add([]byte(`{"format":1,"group":"g","connector":"c","step":"s","version":"1","incarnation":"00000000000000ff"}`))
-	f.Add([]byte(`{"format":2}`))
-	f.Add([]byte(`{"format":1,"incarnation":"x"}`))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		defer testkit.Bounded(t, testkit.Small)()
-		o, err := decodeOwner(b)
-		if err != nil {
-			if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat) {
-				t.Fatal(err)
-			}
-			return
-		}
-		again, err := decodeOwner(o.encode())
-		if err != nil || again != o {
-			t.Fatalf("%+v is decoded again as %+v, %v", o, again, err)
-		}
-	})
-}
-
-func FuzzCheckKey(f *testing.F) {
-	for _, seed := range []string{"", "\x00", "\x00x", "\x01", "\x02short", "\x02\x80\x00\x00\x00\x00\x00\x00\x00", "\x03", "\x03key", "key"} {
-		f.Add([]byte(seed))
-	}
-	f.Fuzz(func(t *testing.T, key []byte) {
-		defer testkit.Bounded(t, testkit.Small)()
-		if checkKey(key) == nil && key[0] == tagTimer {
-			decodeTimer(key[1:])
-		}
-	})
 }

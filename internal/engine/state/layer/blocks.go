@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package layer
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// ref is the location of a block: the number of its chunk, and the offset within the chunk in units of eight
+// Ref is the location of a block: the number of its chunk, and the offset within the chunk in units of eight
 // bytes. It has at most refBits bits, to fit into an index slot.
-type ref uint64
+type Ref uint64
 
 // Refs with a special meaning: the key has no value in this layer, or is deleted.
 const (
-	none      ref = 0
-	tombstone ref = 1
-	// absent says that a store does not have a key; see store.get.
-	absent = tombstone
+	None      Ref = 0
+	Tombstone Ref = 1
+	// Absent says that a store does not have a key, while None says that this is not known.
+	Absent = Tombstone
+	// Reserved is the last ref before the first block. Callers may give it a meaning.
+	Reserved Ref = 2
 )
 
 const (
@@ -29,13 +31,13 @@ const (
 	classes    = 16 + 9*4
 )
 
-// blocks allocates blocks from large chunks, which the garbage collector does not need to scan. Released
+// Blocks allocates blocks from large chunks, which the garbage collector does not need to scan. Released
 // blocks are reused for the same size class. The zero value is ready to use.
-type blocks struct {
+type Blocks struct {
 	chunks  [][]byte
 	current int          // the chunk that new blocks are allocated from
 	next    int          // the first free byte in it
-	free    [classes]ref // the first released block of each size class; it contains the ref of the next one
+	free    [classes]Ref // the first released block of each size class; it contains the ref of the next one
 	unused  []int        // numbers of released chunks
 	spare   [][]byte     // chunks of the maximum size that were in use before the last reset
 }
@@ -53,29 +55,29 @@ func classOf(n int) (class, size int) {
 }
 
 // at returns the bytes from r to the end of its chunk.
-func (b *blocks) at(r ref) []byte {
+func (b *Blocks) at(r Ref) []byte {
 	return b.chunks[r>>offsetBits][r<<3&(maxChunk-1):]
 }
 
 // alloc returns a block of at least n bytes. Its content is undefined.
-func (b *blocks) alloc(n int) ref {
+func (b *Blocks) alloc(n int) Ref {
 	if n > maxSmall {
 		return b.chunk(make([]byte, n))
 	}
 	class, size := classOf(n)
-	if r := b.free[class]; r != none {
-		b.free[class] = ref(binary.LittleEndian.Uint64(b.at(r)))
+	if r := b.free[class]; r != None {
+		b.free[class] = Ref(binary.LittleEndian.Uint64(b.at(r)))
 		return r
 	}
 	if len(b.chunks) == 0 || b.next+size > len(b.chunks[b.current]) {
 		b.grow(size)
 	}
-	r := ref(b.current)<<offsetBits | ref(b.next)>>3
+	r := Ref(b.current)<<offsetBits | Ref(b.next)>>3
 	b.next += size
 	return r
 }
 
-func (b *blocks) grow(size int) {
+func (b *Blocks) grow(size int) {
 	want := firstChunk
 	if len(b.chunks) > 0 {
 		want = min(2*len(b.chunks[b.current]), maxChunk)
@@ -97,22 +99,22 @@ func (b *blocks) grow(size int) {
 }
 
 // chunk adds a chunk and returns the ref of its start.
-func (b *blocks) chunk(c []byte) ref {
+func (b *Blocks) chunk(c []byte) Ref {
 	if n := len(b.unused); n > 0 {
 		i := b.unused[n-1]
 		b.unused = b.unused[:n-1]
 		b.chunks[i] = c
-		return ref(i) << offsetBits
+		return Ref(i) << offsetBits
 	}
 	if len(b.chunks) == 0 && len(c) > maxSmall {
 		b.grow(8) // chunk 0 must not be a large block
 	}
 	b.chunks = append(b.chunks, c)
-	return ref(len(b.chunks)-1) << offsetBits
+	return Ref(len(b.chunks)-1) << offsetBits
 }
 
 // release frees a block that was allocated with n bytes.
-func (b *blocks) release(r ref, n int) {
+func (b *Blocks) release(r Ref, n int) {
 	if n > maxSmall {
 		b.chunks[r>>offsetBits] = nil
 		b.unused = append(b.unused, int(r>>offsetBits))
@@ -123,17 +125,17 @@ func (b *blocks) release(r ref, n int) {
 	b.free[class] = r
 }
 
-// join copies a tag and the rest of a key into a new block.
-func (b *blocks) join(tag byte, rest []byte) []byte {
+// Join copies a tag and the rest of a key into a new block.
+func (b *Blocks) Join(tag byte, rest []byte) []byte {
 	c := b.at(b.alloc(1 + len(rest)))[: 1+len(rest) : 1+len(rest)]
 	c[0] = tag
 	copy(c[1:], rest)
 	return c
 }
 
-// reset frees all blocks. Chunks are kept for reuse, unless they are much larger than needed: what was in use now will
+// Reset frees all blocks. Chunks are kept for reuse, unless they are much larger than needed: what was in use now will
 // probably be needed again.
-func (b *blocks) reset() {
+func (b *Blocks) Reset() {
 	if len(b.chunks) == 0 || len(b.chunks) == 1 && b.next == firstBlock {
 		return
 	}
@@ -149,11 +151,11 @@ func (b *blocks) reset() {
 	}
 	clear(spare[len(spare):cap(spare)])
 	clear(b.chunks)
-	*b = blocks{chunks: append(b.chunks[:0], keep), spare: spare, next: firstBlock}
+	*b = Blocks{chunks: append(b.chunks[:0], keep), spare: spare, next: firstBlock}
 }
 
 // held returns the total size of the chunks in bytes.
-func (b *blocks) held() (n int64) {
+func (b *Blocks) held() (n int64) {
 	for _, c := range b.chunks {
 		n += int64(len(c))
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package layer
 
 import "slices"
 
@@ -23,7 +23,7 @@ type index struct {
 func (x *index) home(bits uint64) int { return int(bits >> x.shift) }
 
 // insert adds a key with hash h.
-func (x *index) insert(h uint64, k ref) {
+func (x *index) insert(h uint64, k Ref) {
 	if x.count*3 >= x.homes()*2 && x.homes() < 1<<hashBits {
 		x.grow()
 	}
@@ -76,7 +76,7 @@ func (x *index) grow() {
 }
 
 // remove removes an existing key.
-func (x *index) remove(h uint64, k ref) {
+func (x *index) remove(h uint64, k Ref) {
 	i := x.find(h, k)
 	// Shift displaced keys back, since a lookup stops at an empty slot.
 	end := i + 1
@@ -88,10 +88,10 @@ func (x *index) remove(h uint64, k ref) {
 	x.count--
 }
 
-// first returns the ref of the first key with the upper bits of hash h, or none.
-func (x *index) first(h uint64) ref {
+// first returns the ref of the first key with the upper bits of hash h, or None.
+func (x *index) first(h uint64) Ref {
 	if len(x.slots) == 0 {
-		return none
+		return None
 	}
 	bits := h >> refBits
 	for _, slot := range x.slots[x.home(bits):] {
@@ -99,44 +99,22 @@ func (x *index) first(h uint64) ref {
 			break
 		}
 		if slot>>refBits == bits {
-			return ref(slot & refMask)
+			return Ref(slot & refMask)
 		}
 	}
-	return none
+	return None
 }
 
 // find returns the slot of an existing key.
-func (x *index) find(h uint64, k ref) int {
+func (x *index) find(h uint64, k Ref) int {
 	bits := h >> refBits
 	home := x.home(bits)
 	return home + slices.Index(x.slots[home:], bits<<refBits|uint64(k))
 }
 
 // replace replaces the ref of an existing key by another one.
-func (x *index) replace(h uint64, from, to ref) {
+func (x *index) replace(h uint64, from, to Ref) {
 	x.slots[x.find(h, from)] = h>>refBits<<refBits | uint64(to)
-}
-
-// walk calls fn with the refs in hash order, starting at the upper hash bits from. When fn returns false, it
-// still visits the remaining refs with the same bits, and then returns the bits to resume from. done is true
-// at the end.
-func (x *index) walk(from uint64, fn func(ref) bool) (next uint64, done bool) {
-	if len(x.slots) == 0 {
-		return 0, true
-	}
-	more, last := true, from
-	for i := x.home(from); i < len(x.slots); i++ {
-		s := x.slots[i]
-		if s == 0 || s>>refBits < from {
-			continue
-		}
-		if !more && s>>refBits != last {
-			return s >> refBits, false
-		}
-		last = s >> refBits
-		more = fn(ref(s&refMask)) && more
-	}
-	return 0, true
 }
 
 // reset removes all keys.

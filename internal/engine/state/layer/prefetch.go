@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package layer
+
+import "github.com/connectd/connectd/internal/engine/state/changelog"
 
 // PrefetchKeys is the number of keys that Prefetch takes at most.
 const PrefetchKeys = 16
@@ -12,25 +14,30 @@ type prefetch struct {
 	sum    uint64 // of what was loaded, so that the compiler keeps the loads
 }
 
-// Prefetch loads what Get will need for these keys. It has no other effect, and none at all on a disk store.
-func (t *Table) Prefetch(keys [][]byte) {
-	s, ok := t.store.(*memoryStore)
-	if !ok {
-		return
-	}
-	p := &t.prefetch
+// Prefetch loads what lookups of these values will need, in the map and the overlays above it; frozen may be nil.
+func (m *Map) Prefetch(keys [][]byte, active, frozen *Overlay) {
+	p := &m.prefetch
 	for i, key := range keys {
-		h := t.tables.hash(tagValue, key)
+		h := m.hasher.Hash(changelog.TagValue, key)
 		p.hashes[i] = h
-		p.slot(&s.data.index, h)
-		p.slot(&t.active.index, h)
-		if t.frozen != nil {
-			p.slot(&t.frozen.index, h)
+		p.slot(&m.index, h)
+		p.slot(&active.index, h)
+		if frozen != nil {
+			p.slot(&frozen.index, h)
 		}
 	}
 	for _, h := range p.hashes[:len(keys)] {
-		if k := s.data.index.first(h); k != none {
-			p.block(&s.data.mem, k)
+		if k := m.index.first(h); k != None {
+			p.block(&m.mem, k)
+		}
+	}
+}
+
+// prefetchStored loads the blocks that are about to change.
+func (m *Map) prefetchStored(next []written) {
+	for _, w := range next {
+		if w.stored > Absent {
+			m.prefetch.block(&m.mem, w.stored)
 		}
 	}
 }
@@ -43,7 +50,7 @@ func (p *prefetch) slot(x *index, h uint64) {
 }
 
 // block loads the first two cache lines of a block.
-func (p *prefetch) block(b *blocks, r ref) {
+func (p *prefetch) block(b *Blocks, r Ref) {
 	block := b.at(r)
 	p.sum += uint64(block[0]) + uint64(block[min(64, len(block)-1)])
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package state
+package extsort
 
 import (
 	"bufio"
@@ -68,9 +68,7 @@ func (b *runBuffer) keyAt(at uint32) []byte {
 func (b *runBuffer) sort() {
 	common := b.commonPrefix()
 	for i := range b.changes {
-		var next [8]byte
-		copy(next[:], b.keyAt(b.changes[i].at)[common:])
-		b.changes[i].prefix = binary.BigEndian.Uint64(next[:])
+		b.changes[i].prefix = prefixOf(b.keyAt(b.changes[i].at)[common:])
 	}
 	slices.SortFunc(b.changes, func(x, y bufferedChange) int {
 		if x.prefix != y.prefix {
@@ -81,6 +79,16 @@ func (b *runBuffer) sort() {
 	b.changes = slices.CompactFunc(b.changes, func(x, y bufferedChange) bool {
 		return x.prefix == y.prefix && bytes.Equal(b.keyAt(x.at), b.keyAt(y.at))
 	})
+}
+
+// prefixOf returns a number that sorts like the first eight bytes.
+func prefixOf(b []byte) uint64 {
+	if len(b) >= 8 {
+		return binary.BigEndian.Uint64(b)
+	}
+	var short [8]byte
+	copy(short[:], b)
+	return binary.BigEndian.Uint64(short[:])
 }
 
 // commonPrefix returns the length of the longest common prefix of all keys.
@@ -251,7 +259,7 @@ func (m *runMerger) down(i int) {
 	}
 }
 
-// each calls fn with the keys that are not deleted, in order, and their values. Both are only valid during the call.
+// each implements Sorter.Each.
 func (m *runMerger) each(fn func(key, value []byte) error) error {
 	var last []byte
 	for len(m.heads) > 0 {
