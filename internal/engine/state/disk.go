@@ -60,12 +60,6 @@ type diskStore struct {
 	damaged atomic.Bool
 }
 
-// diskPosition is the value stored for tagCheckpoint.
-type diskPosition struct {
-	Label    label        `json:"label"`
-	Position filePosition `json:"position"`
-}
-
 // diskLog adapts the logger for Pebble.
 type diskLog struct {
 	warnings *connect.Warnings
@@ -149,7 +143,7 @@ func (s *diskStore) loadPosition() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errLocal, err)
 	}
-	var d diskPosition
+	var d header
 	if err := errors.Join(json.Unmarshal(b, &d), closer.Close()); err != nil {
 		return fmt.Errorf("%w: decode its position: %w", errLocal, err)
 	}
@@ -337,19 +331,19 @@ func (s *diskStore) writeBatch(changes *layer.Overlay, p position) error {
 			return err
 		}
 	}
-	var err error
+	pos, err := json.Marshal(header{s.label, p.file()})
 	for key, value := range changes.All {
+		if err != nil {
+			break
+		}
 		if value == nil {
 			err = b.Delete(key, nil)
 		} else {
 			err = b.Set(key, value, nil)
 		}
-		if err != nil {
-			break
-		}
 	}
 	if err == nil {
-		err = s.setPosition(b, p)
+		err = b.Set([]byte{changelog.TagCheckpoint}, pos, nil)
 	}
 	if err == nil {
 		err = b.Commit(pebble.NoSync)
@@ -358,14 +352,6 @@ func (s *diskStore) writeBatch(changes *layer.Overlay, p position) error {
 		err = s.flush()
 	}
 	return errors.Join(err, s.readers.renew())
-}
-
-func (s *diskStore) setPosition(w pebble.Writer, p position) error {
-	b, err := json.Marshal(diskPosition{s.label, p.file()})
-	if err != nil {
-		return err
-	}
-	return w.Set([]byte{changelog.TagCheckpoint}, b, pebble.NoSync)
 }
 
 // close writes the remaining changes and closes the database.

@@ -54,7 +54,7 @@ func (s *diskStore) writeTables(ctx context.Context, dir string, sorter *extsort
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	pos, err := json.Marshal(diskPosition{s.label, p.file()})
+	pos, err := json.Marshal(header{s.label, p.file()})
 	if err != nil {
 		return nil, err
 	}

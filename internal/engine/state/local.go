@@ -58,6 +58,13 @@ func (f filePosition) position() (position, error) {
 	return position{Checkpoint: h, owner: f.Owner, last: f.Last, at: f.At}, err
 }
 
+// header says what a local store contains. A database has it as the value of TagCheckpoint. In a snapshot it is the first
+// frame, and Position is that of the store when writing started. Entries may be newer; the changelog is replayed from Position.
+type header struct {
+	Label    label        `json:"label"`
+	Position filePosition `json:"position"`
+}
+
 // path is the path of the local store.
 func (t *Table) path(ending string) string {
 	return t.tables.o.storePath(t.topic, t.partition) + "." + ending
@@ -115,9 +122,6 @@ func (t *Table) removeOldLocal() error {
 
 // recoverLocal puts back a disk store that newStore has renamed, if its replacement was not completed.
 func (t *Table) recoverLocal() error {
-	if t.tables.o.Kind == Memory {
-		return nil
-	}
 	if _, err := os.Stat(t.path(oldSuffix)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -3,6 +3,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -129,33 +130,19 @@ type Options struct {
 
 // withDefaults returns the options with their defaults.
 func (o Options) withDefaults() Options {
-	if o.Kind == "" {
-		o.Kind = Memory
-	}
-	if o.SnapshotBytes == 0 {
-		o.SnapshotBytes = 16 << 20
-	}
-	if o.SnapshotEvery == 0 {
-		o.SnapshotEvery = 5 * time.Minute
-	}
-	if o.MaxAge == 0 {
-		o.MaxAge = 6 * 24 * time.Hour
-	}
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 32 << 20
-	}
-	if o.BufferBytes == 0 {
-		o.BufferBytes = 16 << 20
-	}
+	o.Kind = cmp.Or(o.Kind, Memory)
+	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 16<<20)
+	o.SnapshotEvery = cmp.Or(o.SnapshotEvery, 5*time.Minute)
+	o.MaxAge = cmp.Or(o.MaxAge, 6*24*time.Hour)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
+	o.BufferBytes = cmp.Or(o.BufferBytes, 16<<20)
 	if o.HasOffsets == nil {
 		o.HasOffsets = func(int32) bool { return false }
 	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	if o.Rand == nil {
 		o.Rand = rand.Reader
 	}

@@ -35,13 +35,6 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// snapshotHeader is the first frame of a snapshot. Position is that of the store when writing started. Entries
-// may be newer; the changelog is replayed from Position.
-type snapshotHeader struct {
-	Label    label        `json:"label"`
-	Position filePosition `json:"position"`
-}
-
 // snapshotFooter is the last frame of a snapshot. Position is that of the store when writing ended.
 type snapshotFooter struct {
 	Frames   int          `json:"frames"`
@@ -111,7 +104,7 @@ func (t *Table) writeFrames(ctx context.Context, s *memoryStore, f io.Writer) (c
 		return 0, err
 	}
 	begin := t.committedPosition(s)
-	if err := w.json(frameHeader, snapshotHeader{t.label(), begin.file()}); err != nil {
+	if err := w.json(frameHeader, header{t.label(), begin.file()}); err != nil {
 		return 0, err
 	}
 	if err := t.writeEntries(ctx, s, w); err != nil {
@@ -227,8 +220,12 @@ func readSnapshot(r io.Reader, s *memoryStore, want label) (known position, err 
 		return known, errors.New("not a snapshot file")
 	}
 	in := snapshotReader{r: r}
-	var h snapshotHeader
-	if err := in.json(frameHeader, &h); err != nil {
+	first, err := in.next()
+	if err != nil {
+		return known, err
+	}
+	var h header
+	if err := in.json(frameHeader, first, &h); err != nil {
 		return known, err
 	}
 	if err := h.Label.check(want); err != nil {
@@ -307,11 +304,8 @@ func (r *snapshotReader) next() ([]byte, error) {
 	return b, nil
 }
 
-func (r *snapshotReader) json(kind byte, v any) error {
-	content, err := r.next()
-	if err != nil {
-		return err
-	}
+// json decodes the content of the current frame, which must have this type.
+func (r *snapshotReader) json(kind byte, content []byte, v any) error {
 	if content[0] != kind {
 		return fmt.Errorf("frame %d has unexpected type %q", r.frames-1, content[0])
 	}
@@ -321,10 +315,7 @@ func (r *snapshotReader) json(kind byte, v any) error {
 // footer reads the last frame; nothing may follow it.
 func (r *snapshotReader) footer(content []byte) (known position, err error) {
 	var f snapshotFooter
-	if content[0] != frameFooter {
-		return known, fmt.Errorf("frame %d has unexpected type %q", r.frames-1, content[0])
-	}
-	if err := json.Unmarshal(content[1:], &f); err != nil {
+	if err := r.json(frameFooter, content, &f); err != nil {
 		return known, err
 	}
 	if f.Frames != r.frames-1 {

@@ -72,7 +72,13 @@ func presenceOf(found bool) presence {
 var _ connect.State = (*Table)(nil)
 
 // Get implements connect.State. The bytes are valid until the next Begin.
-func (t *Table) Get(key []byte) ([]byte, bool) { return t.read(changelog.TagValue, key) }
+func (t *Table) Get(key []byte) ([]byte, bool) {
+	l := t.find(changelog.TagValue, key)
+	if v, found := t.active.LookUp(l.active); found {
+		return v, v != nil
+	}
+	return t.readBelow(l)
+}
 
 // PrefetchKeys is the number of keys that Prefetch takes at most.
 const PrefetchKeys = layer.PrefetchKeys
@@ -82,14 +88,6 @@ func (t *Table) Prefetch(keys [][]byte) {
 	if s, ok := t.store.(*memoryStore); ok {
 		s.data.Prefetch(keys, t.active, t.frozen)
 	}
-}
-
-func (t *Table) read(tag byte, key []byte) ([]byte, bool) {
-	l := t.find(tag, key)
-	if v, found := t.active.LookUp(l.active); found {
-		return v, v != nil
-	}
-	return t.readBelow(l)
 }
 
 // readBelow returns the value of a key in the layers below the active overlay.

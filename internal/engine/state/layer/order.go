@@ -121,7 +121,7 @@ func (o *order) lookUp(rest []byte, mem *Blocks) Ref {
 		return None
 	}
 	leaf, pos = o.find(rest, mem)
-	if k, ok := o.get(leaf, pos); ok && string(mem.keyAt(k)[1:]) == string(rest) {
+	if k := o.leaves[leaf][pos].ref; string(mem.keyAt(k)[1:]) == string(rest) {
 		return k
 	}
 	return None
@@ -189,14 +189,6 @@ func (o *order) remove(rest []byte, mem *Blocks) {
 func (o *order) replace(rest []byte, by Ref, mem *Blocks) {
 	leaf, pos := o.find(rest, mem)
 	o.leaves[leaf][pos].ref = by
-}
-
-// get returns the ref at a position, and false after the last one.
-func (o *order) get(leaf, pos int) (Ref, bool) {
-	if leaf >= len(o.leaves) || pos >= len(o.leaves[leaf]) {
-		return None, false
-	}
-	return o.leaves[leaf][pos].ref, true
 }
 
 // next returns the following position.
