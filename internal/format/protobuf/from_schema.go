@@ -4,10 +4,11 @@ package protobuf
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/protobuf/protoschema"
@@ -338,10 +339,10 @@ func meta(key, value string, valueFirst bool) []*protoschema.Option {
 // finish sets what follows from the type of a field.
 func (f *writeField) finish() {
 	wire := f.kind.wire()
-	if f.packed = f.repeated && wire != wireBytes; f.packed {
-		wire = wireBytes
+	if f.packed = f.repeated && wire != protowire.BytesType; f.packed {
+		wire = protowire.BytesType
 	}
-	f.key = binary.AppendUvarint(nil, uint64(f.tag)<<3|wire)
+	f.key = protowire.AppendTag(nil, protowire.Number(f.tag), wire)
 }
 
 // wrapperFile is the text of google/protobuf/wrappers.proto under which Confluent registers values

@@ -178,7 +178,7 @@ func (c *planner) add(p *readPlan, list []*field, around *connect.Schema, union 
 			p.lists++
 		}
 		p.slots = append(p.slots, slot)
-		if f.Tag >= maxDense {
+		if f.Tag < 0 || f.Tag >= maxDense { // registries accept negative numbers, which no record has
 			p.sparse[f.Tag] = len(p.slots)
 			continue
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/payload"
 )
@@ -155,14 +157,14 @@ func (p *readPlan) reserve(a *connect.Arena, data []byte, values []connect.Value
 }
 
 // elements returns how many elements one occurrence of a repeated field has.
-func (s *readSlot) elements(wire uint64, inner []byte) int {
-	if wire != wireBytes || s.kind.wire() == wireBytes {
+func (s *readSlot) elements(wire protowire.Type, inner []byte) int {
+	if wire != protowire.BytesType || s.kind.wire() == protowire.BytesType {
 		return 1
 	}
 	switch s.kind.wire() {
-	case wireFixed32:
+	case protowire.Fixed32Type:
 		return len(inner) / 4
-	case wireFixed64:
+	case protowire.Fixed64Type:
 		return len(inner) / 8
 	}
 	n := 0
@@ -175,7 +177,7 @@ func (s *readSlot) elements(wire uint64, inner []byte) int {
 }
 
 // read reads one occurrence of a field.
-func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wire, number uint64, inner []byte, depth int) error {
+func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wire protowire.Type, number uint64, inner []byte, depth int) error {
 	if s.list < 0 {
 		v, err := s.one(a, wire, number, inner, depth)
 		if s.union == nil || err != nil {
@@ -203,7 +205,7 @@ func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wi
 		return err
 	}
 	list := values[s.index].Array()
-	if wire != wireBytes || s.kind.wire() == wireBytes {
+	if wire != protowire.BytesType || s.kind.wire() == protowire.BytesType {
 		v, err := s.one(a, wire, number, inner, depth)
 		list[used[s.list]] = v
 		used[s.list]++
@@ -226,26 +228,25 @@ func (s *readSlot) read(a *connect.Arena, values []connect.Value, used []int, wi
 }
 
 // packed returns the first number of a packed field, and its length.
-func packed(data []byte, wire uint64) (number uint64, n int) {
-	switch {
-	case wire == wireVarint:
+func packed(data []byte, wire protowire.Type) (number uint64, n int) {
+	switch wire {
+	case protowire.VarintType:
 		return binary.Uvarint(data)
-	case wire == wireFixed32 && len(data) >= 4:
-		return uint64(binary.LittleEndian.Uint32(data)), 4
-	case wire == wireFixed64 && len(data) >= 8:
-		return binary.LittleEndian.Uint64(data), 8
+	case protowire.Fixed64Type:
+		return protowire.ConsumeFixed64(data)
 	}
-	return 0, 0
+	small, n := protowire.ConsumeFixed32(data)
+	return uint64(small), n
 }
 
-func (s *readSlot) entry(a *connect.Arena, wire uint64, data []byte, depth int) (connect.MapEntry, error) {
+func (s *readSlot) entry(a *connect.Arena, wire protowire.Type, data []byte, depth int) (connect.MapEntry, error) {
 	e := connect.MapEntry{Key: s.key.zero, Value: s.value.zero}
-	if wire != wireBytes {
+	if wire != protowire.BytesType {
 		return e, payload.Errorf("the field has wire type %d, which does not fit its type", wire)
 	}
 	if e.Value.IsNull() && s.value.inner != nil { // an absent message in a map is an empty one
 		var err error
-		if e.Value, err = s.value.one(a, wireBytes, 0, nil, depth); err != nil {
+		if e.Value, err = s.value.one(a, protowire.BytesType, 0, nil, depth); err != nil {
 			return e, err
 		}
 	}
@@ -268,7 +269,7 @@ func (s *readSlot) entry(a *connect.Arena, wire uint64, data []byte, depth int) 
 }
 
 // one reads a single value.
-func (s *readSlot) one(a *connect.Arena, wire, number uint64, inner []byte, depth int) (connect.Value, error) {
+func (s *readSlot) one(a *connect.Arena, wire protowire.Type, number uint64, inner []byte, depth int) (connect.Value, error) {
 	if wire != s.kind.wire() {
 		return connect.Null(), payload.Errorf("the field has wire type %d, which does not fit its type", wire)
 	}
@@ -276,7 +277,7 @@ func (s *readSlot) one(a *connect.Arena, wire, number uint64, inner []byte, dept
 	case kindUnsigned:
 		return integer(s.to, int64(uint32(number))), nil
 	case kindZigzag:
-		return integer(s.to, unzigzag(number)), nil
+		return integer(s.to, protowire.DecodeZigZag(number)), nil
 	case kindSigned32:
 		return integer(s.to, int64(int32(number))), nil
 	case kindFloat:
@@ -317,7 +318,7 @@ func readLogical(k kind, data []byte) (connect.Value, error) {
 		if err != nil {
 			return connect.Null(), payload.Errorf("%v", err)
 		}
-		if data = rest; wire == wireBytes && tag == 1 {
+		if data = rest; wire == protowire.BytesType && tag == 1 {
 			unscaled = inner
 		} else if tag < len(n) {
 			n[tag] = int64(number)

@@ -18,6 +18,7 @@ import (
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/format/protobuf/protoschema"
 	"github.com/connectd/connectd/internal/format/registered"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // envelope is JsonConverter, whose messages hold the schema and value of a test.
@@ -63,7 +64,7 @@ type recorded struct {
 	Error    string
 }
 
-func lines(t *testing.T, name string) []recorded {
+func lines(t testing.TB, name string) []recorded {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
@@ -177,5 +178,39 @@ func read(t *testing.T, o Options, schema string, message []byte, want string) {
 	}
 	if !got.Equal(expected) {
 		t.Errorf("%x under %s\n%s", message, schema, cmp.Diff(want, string(out)))
+	}
+}
+
+// BenchmarkRecorded writes and reads all recorded values.
+func BenchmarkRecorded(b *testing.B) {
+	var writes, reads []func() error
+	var arena connect.Arena
+	var buffer []byte
+	for _, r := range lines(b, "write.jsonl") {
+		if r.Error != "" || r.Indexes == nil {
+			continue
+		}
+		s, v, err := envelope(b).ToConnect(new(connect.Arena), "t", []byte(r.In))
+		testkit.Must(b, err)
+		encode, err := options(b, r.Settings).Encoder(s, registered.Schema{Text: r.Schema})
+		testkit.Must(b, err)
+		decode, err := options(b, r.Settings).Decoder(registered.Schema{Text: r.Schema}, 1)
+		testkit.Must(b, err)
+		message, err := hex.DecodeString(*r.Indexes + r.Value)
+		testkit.Must(b, err)
+		writes = append(writes, func() (err error) { buffer, _, err = encode(buffer[:0], v); return err })
+		reads = append(reads, func() (err error) { _, _, err = decode(&arena, message); return err })
+	}
+	for name, all := range map[string][]func() error{"write": writes, "read": reads} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				arena.Reset()
+				for _, do := range all {
+					if err := do(); err != nil {
+						b.Fatal(err)
+					}
+				}
+			}
+		})
 	}
 }

@@ -5,16 +5,8 @@ package protobuf
 import (
 	"encoding/binary"
 	"errors"
-)
 
-// The wire types of Protobuf.
-const (
-	wireVarint  = 0
-	wireFixed64 = 1
-	wireBytes   = 2
-	wireStart   = 3 // of a group
-	wireEnd     = 4
-	wireFixed32 = 5
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // kind is how a type is written.
@@ -48,96 +40,55 @@ var kinds = map[string]kind{
 	decimalType: kindDecimal, dateType: kindDate, timeType: kindTime, timestampType: kindTimestamp,
 }
 
-func (k kind) wire() uint64 {
+func (k kind) wire() protowire.Type {
 	switch k {
 	case kindVarint, kindUnsigned, kindZigzag, kindBool, kindEnum:
-		return wireVarint
+		return protowire.VarintType
 	case kindFixed32, kindSigned32, kindFloat:
-		return wireFixed32
+		return protowire.Fixed32Type
 	case kindFixed64, kindDouble:
-		return wireFixed64
+		return protowire.Fixed64Type
 	}
-	return wireBytes
+	return protowire.BytesType
 }
 
 var errTruncated = errors.New("the message ends too early")
 
-// next reads one field. For varints and fixed numbers, number is the value; for all else, inner is.
-func next(data []byte) (tag int, wire, number uint64, inner, rest []byte, err error) {
+// next reads one field. For varints and fixed numbers, number is the value; for all else, inner is. Varints and
+// lengths are left to package binary, here and in write.go: its functions are inlined, and those of protowire are not.
+func next(data []byte) (tag int, wire protowire.Type, number uint64, inner, rest []byte, err error) {
 	key, n := binary.Uvarint(data)
-	if n <= 0 || key>>3 == 0 || key>>3 > 1<<29-1 {
+	if n <= 0 || key>>3 == 0 || key>>3 > uint64(protowire.MaxValidNumber) {
 		return 0, 0, 0, nil, nil, errTruncated
 	}
-	data, tag, wire = data[n:], int(key>>3), key&7
+	data, tag, wire = data[n:], int(key>>3), protowire.Type(key&7)
 	switch wire {
-	case wireVarint:
-		if number, n = binary.Uvarint(data); n <= 0 {
-			return 0, 0, 0, nil, nil, errTruncated
-		}
-	case wireFixed64:
-		if n = 8; len(data) >= n {
-			number = binary.LittleEndian.Uint64(data)
-		}
-	case wireFixed32:
-		if n = 4; len(data) >= n {
-			number = uint64(binary.LittleEndian.Uint32(data))
-		}
-	case wireBytes:
+	case protowire.VarintType:
+		number, n = binary.Uvarint(data)
+	case protowire.Fixed64Type:
+		number, n = protowire.ConsumeFixed64(data)
+	case protowire.Fixed32Type:
+		var small uint32
+		small, n = protowire.ConsumeFixed32(data)
+		number = uint64(small)
+	case protowire.BytesType:
 		length, m := binary.Uvarint(data)
 		if m <= 0 || length > uint64(len(data)-m) {
 			return 0, 0, 0, nil, nil, errTruncated
 		}
 		inner, n = data[m:m+int(length)], m+int(length)
-	case wireStart:
-		if n, err = skipGroup(data, tag, 0); err != nil {
-			return 0, 0, 0, nil, nil, err
+	default: // groups are not supported, only skipped
+		if n = protowire.ConsumeFieldValue(protowire.Number(tag), wire, data); n < 0 {
+			return 0, 0, 0, nil, nil, errors.New("a field has an invalid wire type, or a group has no end of its own")
 		}
-	default:
-		return 0, 0, 0, nil, nil, errors.New("a field has an invalid wire type")
 	}
-	if n > len(data) {
+	if n <= 0 {
 		return 0, 0, 0, nil, nil, errTruncated
 	}
 	return tag, wire, number, inner, data[n:], nil
 }
 
 const maxDepth = 100
-
-// skipGroup returns the length of a group with its end. Groups are not supported, only skipped.
-func skipGroup(data []byte, tag, depth int) (int, error) {
-	if depth > maxDepth {
-		return 0, errors.New("groups are nested too deeply")
-	}
-	start := len(data)
-	for {
-		key, n := binary.Uvarint(data)
-		if n <= 0 {
-			return 0, errTruncated
-		}
-		switch key & 7 {
-		case wireEnd:
-			if int(key>>3) != tag {
-				return 0, errors.New("a group has the end of another one")
-			}
-			return start - len(data) + n, nil
-		case wireStart:
-			inner, err := skipGroup(data[n:], int(key>>3), depth+1)
-			if err != nil {
-				return 0, err
-			}
-			data = data[n+inner:]
-		default:
-			_, _, _, _, rest, err := next(data)
-			if err != nil {
-				return 0, err
-			}
-			data = rest
-		}
-	}
-}
-
-func zigzag(n int64) uint64   { return uint64(n<<1) ^ uint64(n>>63) }
-func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
 // appendIndexes appends the indexes of a message: a zero byte for the first one of the file.
 func appendIndexes(dst []byte, indexes []int) []byte {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/format/registered"
@@ -197,7 +199,7 @@ func (f *writeField) one(dst []byte, v connect.Value) ([]byte, error) {
 		dst, start := open(dst)
 		scalar := writeField{kind: f.wrapped}
 		if !scalar.absent(v) {
-			dst = appendScalar(append(dst, byte(1<<3|f.wrapped.wire())), f.wrapped, v)
+			dst = appendScalar(append(dst, byte(protowire.EncodeTag(1, f.wrapped.wire()))), f.wrapped, v)
 		}
 		return closeLength(dst, start), nil
 	case kindDecimal, kindDate, kindTime, kindTimestamp:
@@ -227,7 +229,7 @@ func appendScalar(dst []byte, k kind, v connect.Value) []byte {
 	case kindUnsigned:
 		return binary.AppendUvarint(dst, uint64(uint32(v.Int())))
 	case kindZigzag:
-		return binary.AppendUvarint(dst, zigzag(v.Int()))
+		return binary.AppendUvarint(dst, protowire.EncodeZigZag(v.Int()))
 	case kindFixed32, kindSigned32:
 		return binary.LittleEndian.AppendUint32(dst, uint32(v.Int()))
 	case kindFixed64:
@@ -258,7 +260,7 @@ func appendLogical(dst []byte, k kind, v connect.Value) ([]byte, error) {
 	case kindDecimal:
 		d := v.Decimal()
 		unscaled := d.UnscaledBytes()
-		dst = append(binary.AppendUvarint(append(dst, 1<<3|wireBytes), uint64(len(unscaled))), unscaled...)
+		dst = protowire.AppendBytes(protowire.AppendTag(dst, 1, protowire.BytesType), unscaled)
 		digits := len(d.Unscaled.Text(10))
 		if d.Unscaled.Sign() < 0 {
 			digits--

@@ -4,174 +4,115 @@ package protoschema
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"slices"
 	"strings"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	pb "google.golang.org/protobuf/types/descriptorpb"
 )
 
-// standard are the options that descriptors keep, in the order in which they are read, with their
-// field numbers in FileOptions, MessageOptions, FieldOptions, EnumOptions and EnumValueOptions.
-type standard []struct {
-	name   string
-	number int
-	text   bool
-}
-
+// The options that descriptors keep, in the order in which they are read. Each is a string or a boolean.
 var (
-	fileOptions = standard{
-		{"java_package", 1, true}, {"java_outer_classname", 8, true}, {"java_multiple_files", 10, false}, {"java_generate_equals_and_hash", 20, false},
-		{"java_string_check_utf8", 27, false}, {"go_package", 11, true}, {"cc_generic_services", 16, false}, {"java_generic_services", 17, false},
-		{"py_generic_services", 18, false}, {"deprecated", 23, false}, {"cc_enable_arenas", 31, false}, {"objc_class_prefix", 36, true},
-		{"csharp_namespace", 37, true}, {"swift_prefix", 39, true}, {"php_class_prefix", 40, true}, {"php_namespace", 41, true},
-		{"php_metadata_namespace", 44, true}, {"ruby_package", 45, true},
+	fileOptions = []string{
+		"java_package", "java_outer_classname", "java_multiple_files", "java_generate_equals_and_hash", "java_string_check_utf8", "go_package",
+		"cc_generic_services", "java_generic_services", "py_generic_services", "deprecated", "cc_enable_arenas", "objc_class_prefix",
+		"csharp_namespace", "swift_prefix", "php_class_prefix", "php_namespace", "php_metadata_namespace", "ruby_package",
 	}
-	messageOptions = standard{{"no_standard_descriptor_accessor", 2, false}, {"deprecated", 3, false}, {"map_entry", 7, false}}
-	fieldOptions   = standard{{"packed", 2, false}, {"deprecated", 3, false}}
-	enumOptions    = standard{{"allow_alias", 2, false}, {"deprecated", 3, false}}
-	valueOptions   = standard{{"deprecated", 1, false}}
+	messageOptions = []string{"no_standard_descriptor_accessor", "deprecated", "map_entry"}
+	fieldOptions   = []string{"packed", "deprecated"}
+	enumOptions    = []string{"allow_alias", "deprecated"}
+	valueOptions   = []string{"deprecated"}
 )
 
-// scalars are the types by their numbers in a FieldDescriptorProto.
-var scalars = []string{
-	1: "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", "group", "message", "bytes", "uint32", "enum",
-	"sfixed32", "sfixed64", "sint32", "sint64",
-}
-
-const (
-	messageNumber = 11
-	enumNumber    = 14
-)
-
-// numbers are the values of FieldDescriptorProto.Label.
-var numbers = map[string]int{"optional": 1, "required": 2, "repeated": 3}
-
-// message is a Protobuf message being written.
-type message []byte
-
-func (m *message) number(field, v int) {
-	*m = binary.AppendUvarint(binary.AppendUvarint(*m, uint64(field)<<3), uint64(int64(v)))
-}
-
-func (m *message) text(field int, s string) {
-	*m = binary.AppendUvarint(binary.AppendUvarint(*m, uint64(field)<<3|2), uint64(len(s)))
-	*m = append(*m, s...)
-}
-
-func (m *message) inner(field int, in message) { m.text(field, string(in)) }
-
-func (m *message) options(field int, all []*Option, known standard) {
-	known = slices.Clone(known)
-	slices.SortFunc(known, func(a, b struct {
-		name   string
-		number int
-		text   bool
-	}) int {
-		return a.number - b.number
-	})
-	var in message
-	for _, k := range known {
-		for _, o := range all {
-			switch {
-			case o.Name != k.name || o.Custom:
-			case k.text:
-				in.text(k.number, o.Value.Text)
-			case o.Value.Text == "true":
-				in.number(k.number, 1)
-			default:
-				in.number(k.number, 0)
-			}
+// withOptions sets the known options in an empty message, and returns it. It returns nil if there are none.
+func withOptions[M proto.Message](empty M, all []*Option, known []string) (filled M) {
+	m := empty.ProtoReflect()
+	for _, o := range all {
+		if o.Custom || !slices.Contains(known, o.Name) {
+			continue
 		}
+		if field := m.Descriptor().Fields().ByTextName(o.Name); field.Kind() == protoreflect.StringKind {
+			m.Set(field, protoreflect.ValueOfString(o.Value.Text))
+		} else {
+			m.Set(field, protoreflect.ValueOfBool(o.Value.Text == "true"))
+		}
+		filled = empty
 	}
-	if len(in) > 0 {
-		m.inner(field, in)
-	}
+	return filled
 }
 
 // Serialized returns the file as a FileDescriptorProto in base64, which is the format "serialized"
 // of Confluent Schema Registry. Options of your own, extensions and services are left out.
 func (l *Linked) Serialized() string {
-	var m message
-	m.text(1, "default")
+	d := &pb.FileDescriptorProto{
+		Name: new("default"), Dependency: slices.Concat(l.Imports, l.Public), Options: withOptions(&pb.FileOptions{}, l.Options, fileOptions),
+	}
 	if l.Package != "" {
-		m.text(2, l.Package)
-	}
-	for _, name := range slices.Concat(l.Imports, l.Public) {
-		m.text(3, name)
-	}
-	l.types(&m, 4, 5, l.Package, l.Types)
-	m.options(8, l.Options, fileOptions)
-	for i := range l.Public {
-		m.number(10, len(l.Imports)+i)
+		d.Package = &l.Package
 	}
 	if l.Syntax != "" {
-		m.text(12, l.Syntax)
+		d.Syntax = &l.Syntax
 	}
-	return base64.StdEncoding.EncodeToString(m)
+	for i := range l.Public {
+		d.PublicDependency = append(d.PublicDependency, int32(len(l.Imports)+i))
+	}
+	d.MessageType, d.EnumType = l.types(l.Package, l.Types)
+	data, _ := proto.Marshal(d) // it fails for required fields and for strings of proto3, and d has neither
+	return base64.StdEncoding.EncodeToString(data)
 }
 
-func (l *Linked) types(m *message, messages, enums int, within string, types []*Type) {
-	for _, t := range types {
-		if !t.Enum {
-			m.inner(messages, l.message(t, join(within, t.Name)))
-		}
-	}
+func (l *Linked) types(within string, types []*Type) (messages []*pb.DescriptorProto, enums []*pb.EnumDescriptorProto) {
 	for _, t := range types {
 		if t.Enum {
-			m.inner(enums, enumOf(t))
+			enums = append(enums, enumOf(t))
+		} else {
+			messages = append(messages, l.message(t, join(within, t.Name)))
 		}
 	}
+	return messages, enums
 }
 
-func enumOf(t *Type) message {
-	var m message
-	m.text(1, t.Name)
+func enumOf(t *Type) *pb.EnumDescriptorProto {
+	d := &pb.EnumDescriptorProto{Name: &t.Name, Options: withOptions(&pb.EnumOptions{}, t.Options, enumOptions)}
 	for _, c := range t.Constants {
-		var v message
-		v.text(1, c.Name)
-		v.number(2, c.Tag)
-		v.options(3, c.Options, valueOptions)
-		m.inner(2, v)
+		d.Value = append(d.Value, &pb.EnumValueDescriptorProto{
+			Name: &c.Name, Number: new(int32(c.Tag)), Options: withOptions(&pb.EnumValueOptions{}, c.Options, valueOptions),
+		})
 	}
-	m.options(3, t.Options, enumOptions)
-	m.reserved(t, 4, 5, 0)
-	return m
+	d.ReservedName = eachRange(t.Reserved, func(from, to int32) {
+		d.ReservedRange = append(d.ReservedRange, &pb.EnumDescriptorProto_EnumReservedRange{Start: &from, End: &to})
+	})
+	return d
 }
 
-// reserved writes ranges, whose end is in the range for enums and after it for messages.
-func (m *message) reserved(t *Type, ranges, names, after int) {
-	var last message
-	for _, rs := range t.Reserved {
-		for _, r := range rs.List {
+// eachRange calls add for the ranges of numbers, and returns the names. In a descriptor, the end is in the range for enums
+// and after it for messages.
+func eachRange(list []*Ranges, add func(from, to int32)) (names []string) {
+	for _, ranges := range list {
+		for _, r := range ranges.List {
 			if r.Name != "" {
-				last.text(names, r.Name)
-				continue
+				names = append(names, r.Name)
+			} else {
+				add(int32(r.From), int32(r.To))
 			}
-			m.inner(ranges, rangeOf(r, after))
 		}
 	}
-	*m = append(*m, last...)
+	return names
 }
 
-func rangeOf(r Range, after int) message {
-	var m message
-	m.number(1, r.From)
-	m.number(2, r.To+after)
-	return m
-}
-
-func (l *Linked) message(t *Type, name string) message {
-	var m, oneofs, synthetic message
-	m.text(1, t.Name)
-	count := len(t.Oneofs)
-	for i, o := range t.Oneofs {
-		oneofs.inner(8, oneofOf(o.Name))
+func (l *Linked) message(t *Type, name string) *pb.DescriptorProto {
+	d := &pb.DescriptorProto{Name: &t.Name, Options: withOptions(&pb.MessageOptions{}, t.Options, messageOptions)}
+	addOneof := func(name string) (index *int32) {
+		d.OneofDecl = append(d.OneofDecl, &pb.OneofDescriptorProto{Name: &name, Options: &pb.OneofOptions{}})
+		return new(int32(len(d.OneofDecl) - 1))
+	}
+	for _, o := range t.Oneofs {
+		index := addOneof(o.Name)
 		for _, f := range o.Fields {
-			optional := *f
-			optional.Label = "optional"
-			in := l.field(&optional, name)
-			in.number(9, i)
-			in.json(f)
-			m.inner(2, in)
+			field := l.field(f, name)
+			field.Label, field.OneofIndex = pb.FieldDescriptorProto_LABEL_OPTIONAL.Enum(), index
+			d.Field = append(d.Field, field)
 		}
 	}
 	var entries []*Type
@@ -181,44 +122,20 @@ func (l *Linked) message(t *Type, name string) message {
 			entries = append(entries, entry)
 			f = &Field{Label: "repeated", Type: entry.Name, Name: f.Name, Tag: f.Tag, Options: f.Options, JSON: f.JSON}
 		}
-		in := l.field(f, name)
-		optional := f.Label == "optional" && l.Syntax == "proto3"
-		if optional {
-			in.number(9, count)
-			synthetic.inner(8, oneofOf("_"+f.Name))
-			count++
+		field := l.field(f, name)
+		if f.Label == "optional" && l.Syntax == "proto3" {
+			field.OneofIndex, field.Proto3Optional = addOneof("_"+f.Name), new(true)
 		}
-		in.json(f)
-		if optional {
-			in.number(17, 1)
-		}
-		m.inner(2, in)
+		d.Field = append(d.Field, field)
 	}
-	l.types(&m, 3, 4, name, slices.Concat(t.Types, entries))
-	for _, rs := range t.Extensions {
-		for _, r := range rs.List {
-			in := rangeOf(r, 1)
-			in.inner(3, nil)
-			m.inner(5, in)
-		}
-	}
-	m.options(7, t.Options, messageOptions)
-	m = slices.Concat(m, oneofs, synthetic)
-	m.reserved(t, 9, 10, 1)
-	return m
-}
-
-func (m *message) json(f *Field) {
-	if f.JSON != nil {
-		m.text(10, f.JSON.Value.Text)
-	}
-}
-
-func oneofOf(name string) message {
-	var m message
-	m.text(1, name)
-	m.inner(2, nil)
-	return m
+	d.NestedType, d.EnumType = l.types(name, slices.Concat(t.Types, entries))
+	eachRange(t.Extensions, func(from, to int32) {
+		d.ExtensionRange = append(d.ExtensionRange, &pb.DescriptorProto_ExtensionRange{Start: &from, End: new(to + 1), Options: &pb.ExtensionRangeOptions{}})
+	})
+	d.ReservedName = eachRange(t.Reserved, func(from, to int32) {
+		d.ReservedRange = append(d.ReservedRange, &pb.DescriptorProto_ReservedRange{Start: &from, End: new(to + 1)})
+	})
+	return d
 }
 
 // entryOf returns the message that stands for the entries of a map.
@@ -238,26 +155,26 @@ func entryOf(field, key, value string) *Type {
 	}
 }
 
-func (l *Linked) field(f *Field, within string) message {
-	var m message
-	m.text(1, f.Name)
-	m.number(3, f.Tag)
-	if n := numbers[f.Label]; n > 0 {
-		m.number(4, n)
+func (l *Linked) field(f *Field, within string) *pb.FieldDescriptorProto {
+	d := &pb.FieldDescriptorProto{Name: &f.Name, Number: new(int32(f.Tag)), Options: withOptions(&pb.FieldOptions{}, f.Options, fieldOptions)}
+	if f.Label != "" {
+		d.Label = pb.FieldDescriptorProto_Label(pb.FieldDescriptorProto_Label_value["LABEL_"+strings.ToUpper(f.Label)]).Enum()
 	}
 	if Scalar(f.Type) {
-		m.number(5, slices.Index(scalars, f.Type))
+		d.Type = pb.FieldDescriptorProto_Type(pb.FieldDescriptorProto_Type_value["TYPE_"+strings.ToUpper(f.Type)]).Enum()
 	} else {
+		d.TypeName = &f.Type
 		if named := l.Resolve(f.Type, within); named != nil && named.Enum {
-			m.number(5, enumNumber)
+			d.Type = pb.FieldDescriptorProto_TYPE_ENUM.Enum()
 		} else if named != nil {
-			m.number(5, messageNumber)
+			d.Type = pb.FieldDescriptorProto_TYPE_MESSAGE.Enum()
 		}
-		m.text(6, f.Type)
 	}
 	if f.Default != nil {
-		m.text(7, f.Default.Value.Text)
+		d.DefaultValue = &f.Default.Value.Text
 	}
-	m.options(8, f.Options, fieldOptions)
-	return m
+	if f.JSON != nil {
+		d.JsonName = &f.JSON.Value.Text
+	}
+	return d
 }

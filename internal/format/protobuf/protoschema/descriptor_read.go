@@ -4,265 +4,132 @@ package protoschema
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	pb "google.golang.org/protobuf/types/descriptorpb"
 )
 
 var errDescriptor = errors.New("this is neither a Protobuf schema nor a FileDescriptorProto in base64")
 
-// part is a field of a message: number for varints, text for everything with a length.
-type part struct {
-	field, number int
-	text          string
-}
-
-// parts splits a message. It panics with errDescriptor; see Deserialize.
-func parts(data string) []part {
-	var out []part
-	in := []byte(data)
-	varint := func() uint64 {
-		v, n := binary.Uvarint(in)
-		if n <= 0 {
-			panic(errDescriptor)
-		}
-		in = in[n:]
-		return v
-	}
-	for len(in) > 0 {
-		tag := varint()
-		m := part{field: int(tag >> 3)}
-		switch tag & 7 {
-		case 0:
-			m.number = int(int32(varint()))
-		case 2:
-			n := varint()
-			if n > uint64(len(in)) {
-				panic(errDescriptor)
-			}
-			m.text, in = string(in[:n]), in[n:]
-		default:
-			panic(errDescriptor)
-		}
-		out = append(out, m)
-	}
-	return out
-}
-
 // Deserialize reads a FileDescriptorProto in base64, which some clients register in place of the
 // text. Options of your own, extensions and services are left out.
-func Deserialize(text string) (f *File, err error) {
+func Deserialize(text string) (*File, error) {
+	var d pb.FileDescriptorProto
+	// Besides the messages, the levels are the file, an enum, its value, and the options of that.
+	reader := proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true, RecursionLimit: maxDepth + 4}
 	data, err := base64.StdEncoding.DecodeString(text)
-	if err != nil || len(data) == 0 {
+	if err != nil || len(data) == 0 || reader.Unmarshal(data, &d) != nil {
 		return nil, errDescriptor
 	}
-	defer func() {
-		if r := recover(); r != nil {
-			if r != any(errDescriptor) {
-				panic(r)
-			}
-			f, err = nil, errDescriptor
-		}
-	}()
-	f = &File{}
-	var files, enums, public = []string{}, []*Type{}, []int{}
-	all := parts(string(data))
-	for _, m := range all {
-		if m.field == 12 {
-			f.Syntax = m.text
-		}
-	}
-	for _, m := range all {
-		switch m.field {
-		case 2:
-			f.Package = m.text
-		case 3:
-			files = append(files, m.text)
-		case 4:
-			f.Types = append(f.Types, messageFrom(m.text, f.Syntax, 0))
-		case 5:
-			enums = append(enums, enumFrom(m.text))
-		case 8:
-			f.Options = optionsFrom(m.text, fileOptions)
-		case 10:
-			public = append(public, m.number)
-		}
-	}
-	f.Types = append(f.Types, enums...)
-	for i, name := range files {
-		if slices.Contains(public, i) {
+	f := &File{Syntax: d.GetSyntax(), Package: d.GetPackage(), Options: optionsFrom(d.Options, fileOptions)}
+	slices.Sort(d.PublicDependency)
+	for i, name := range d.Dependency {
+		if _, public := slices.BinarySearch(d.PublicDependency, int32(i)); public {
 			f.Public = append(f.Public, name)
 		} else {
 			f.Imports = append(f.Imports, name)
 		}
 	}
+	if f.Types, err = typesFrom(d.MessageType, d.EnumType, f.Syntax, 1); err != nil {
+		return nil, err
+	}
 	return f, nil
 }
 
-func optionsFrom(data string, known standard) []*Option {
-	var out []*Option
-	in := parts(data)
-	for _, k := range known {
-		for _, m := range in {
-			if m.field != k.number {
-				continue
+func optionsFrom(options proto.Message, known []string) (list []*Option) {
+	m := options.ProtoReflect()
+	for _, name := range known {
+		if field := m.Descriptor().Fields().ByTextName(name); m.Has(field) {
+			v := Value{Kind: Word, Text: m.Get(field).String()}
+			if field.Kind() == protoreflect.StringKind {
+				v.Kind = String
 			}
-			v := Value{Kind: String, Text: m.text}
-			if !k.text {
-				v = Value{Kind: Word, Text: "false"}
-				if m.number != 0 {
-					v.Text = "true"
-				}
-			}
-			out = append(out, &Option{Name: k.name, Value: v})
+			list = append(list, &Option{Name: name, Value: v})
 		}
 	}
-	return out
+	return list
 }
 
-func enumFrom(data string) *Type {
-	t := &Type{Enum: true}
-	for _, m := range parts(data) {
-		switch m.field {
-		case 1:
-			t.Name = m.text
-		case 2:
-			c := &Constant{}
-			for _, m := range parts(m.text) {
-				switch m.field {
-				case 1:
-					c.Name = m.text
-				case 2:
-					c.Tag = m.number
-				case 3:
-					c.Options = optionsFrom(m.text, valueOptions)
-				}
-			}
-			t.Constants = append(t.Constants, c)
-		case 3:
-			t.Options = optionsFrom(m.text, enumOptions)
-		case 4:
-			t.Reserved = append(t.Reserved, rangeFrom(m.text, 0))
-		case 5:
-			t.Reserved = append(t.Reserved, &Ranges{List: []Range{{Name: m.text}}})
-		}
+func typesFrom(messages []*pb.DescriptorProto, enums []*pb.EnumDescriptorProto, syntax string, level int) (types []*Type, err error) {
+	if level > maxDepth && len(messages)+len(enums) > 0 {
+		return nil, errDescriptor
 	}
-	return t
+	for _, d := range messages {
+		t, err := messageFrom(d, syntax, level)
+		if err != nil {
+			return nil, err
+		}
+		types = append(types, t)
+	}
+	for _, d := range enums {
+		t := &Type{Name: d.GetName(), Enum: true, Options: optionsFrom(d.Options, enumOptions), Reserved: rangesFrom(d.ReservedRange, 0, d.ReservedName)}
+		for _, v := range d.Value {
+			t.Constants = append(t.Constants, &Constant{v.GetName(), int(v.GetNumber()), optionsFrom(v.Options, valueOptions)})
+		}
+		types = append(types, t)
+	}
+	return types, nil
 }
 
-func rangeFrom(data string, after int) *Ranges {
-	r := Range{To: -after}
-	for _, m := range parts(data) {
-		switch m.field {
-		case 1:
-			r.From = m.number
-		case 2:
-			r.To = m.number - after
-		}
-	}
-	return &Ranges{List: []Range{r}}
+type rangeDescriptor interface {
+	GetStart() int32
+	GetEnd() int32
 }
 
-// mostLevels limits how deep messages contain the declarations of others.
-const mostLevels = 100
+// rangesFrom returns a statement for each range and name. after is 1 if the end of a range is not in it.
+func rangesFrom[R rangeDescriptor](ranges []R, after int, names []string) (list []*Ranges) {
+	for _, r := range ranges {
+		list = append(list, &Ranges{List: []Range{{From: int(r.GetStart()), To: int(r.GetEnd()) - after}}})
+	}
+	for _, name := range names {
+		list = append(list, &Ranges{List: []Range{{Name: name}}})
+	}
+	return list
+}
 
-func messageFrom(data, syntax string, level int) *Type {
-	if level > mostLevels {
-		panic(errDescriptor)
+func messageFrom(d *pb.DescriptorProto, syntax string, level int) (t *Type, err error) {
+	t = &Type{
+		Name: d.GetName(), Options: optionsFrom(d.Options, messageOptions),
+		Reserved: rangesFrom(d.ReservedRange, 1, d.ReservedName), Extensions: rangesFrom(d.ExtensionRange, 1, nil),
 	}
-	t := &Type{}
-	var enums []*Type
-	all := parts(data)
-	for _, m := range all {
-		if m.field == 8 {
-			o := &Oneof{}
-			for _, m := range parts(m.text) {
-				if m.field == 1 {
-					o.Name = m.text
-				}
-			}
-			t.Oneofs = append(t.Oneofs, o)
+	for _, o := range d.OneofDecl {
+		t.Oneofs = append(t.Oneofs, &Oneof{Name: o.GetName()})
+	}
+	for _, field := range d.Field {
+		switch f, oneof := fieldFrom(field, syntax), int(field.GetOneofIndex()); {
+		case field.OneofIndex == nil || oneof < 0 || field.GetProto3Optional():
+			t.Fields = append(t.Fields, f)
+		case oneof >= len(t.Oneofs):
+			return nil, errDescriptor
+		default:
+			f.Label, t.Oneofs[oneof].Fields = "", append(t.Oneofs[oneof].Fields, f)
 		}
 	}
-	for _, m := range all {
-		switch m.field {
-		case 1:
-			t.Name = m.text
-		case 2:
-			f, oneof := fieldFrom(m.text, syntax)
-			switch {
-			case oneof < 0:
-				t.Fields = append(t.Fields, f)
-			case oneof >= len(t.Oneofs):
-				panic(errDescriptor)
-			default:
-				t.Oneofs[oneof].Fields = append(t.Oneofs[oneof].Fields, f)
-			}
-		case 3:
-			t.Types = append(t.Types, messageFrom(m.text, syntax, level+1))
-		case 4:
-			enums = append(enums, enumFrom(m.text))
-		case 5:
-			t.Extensions = append(t.Extensions, rangeFrom(m.text, 1))
-		case 7:
-			t.Options = optionsFrom(m.text, messageOptions)
-		case 9:
-			t.Reserved = append(t.Reserved, rangeFrom(m.text, 1))
-		case 10:
-			t.Reserved = append(t.Reserved, &Ranges{List: []Range{{Name: m.text}}})
-		}
-	}
-	t.Types = append(t.Types, enums...)
 	t.Oneofs = slices.DeleteFunc(t.Oneofs, func(o *Oneof) bool { return len(o.Fields) == 0 }) // of optional fields
-	return t
+	t.Types, err = typesFrom(d.NestedType, d.EnumType, syntax, level+1)
+	return t, err
 }
 
-// fieldFrom returns a field and the position of its oneof, or -1.
-func fieldFrom(data, syntax string) (f *Field, oneof int) {
-	f, oneof = &Field{}, -1
-	label, optional := 1, false
-	var fallback *string
-	for _, m := range parts(data) {
-		switch m.field {
-		case 1:
-			f.Name = m.text
-		case 3:
-			f.Tag = m.number
-		case 4:
-			label = m.number
-		case 5:
-			if m.number > 0 && m.number < len(scalars) && f.Type == "" {
-				f.Type = scalars[m.number]
-			}
-		case 6:
-			f.Type = m.text
-		case 7:
-			fallback = &m.text
-		case 8:
-			f.Options = optionsFrom(m.text, fieldOptions)
-		case 9:
-			oneof = m.number
-		case 10:
-			f.JSON = &Option{Name: "json_name", Value: Value{Kind: String, Text: m.text}}
-		case 17:
-			optional = m.number != 0
-		}
+func fieldFrom(d *pb.FieldDescriptorProto, syntax string) *Field {
+	f := &Field{Name: d.GetName(), Type: d.GetTypeName(), Tag: int(d.GetNumber()), Options: optionsFrom(d.Options, fieldOptions)}
+	if d.TypeName == nil && d.Type != nil {
+		f.Type = strings.ToLower(strings.TrimPrefix(pb.FieldDescriptorProto_Type_name[int32(*d.Type)], "TYPE_"))
 	}
-	if fallback != nil && syntax != "proto3" {
-		f.Default = &Option{Name: "default", Value: Value{Kind: Word, Text: *fallback}}
+	if d.GetLabel() != pb.FieldDescriptorProto_LABEL_OPTIONAL || d.GetProto3Optional() || syntax != "proto3" {
+		f.Label = strings.ToLower(strings.TrimPrefix(pb.FieldDescriptorProto_Label_name[int32(d.GetLabel())], "LABEL_"))
+	}
+	if d.JsonName != nil {
+		f.JSON = &Option{Name: "json_name", Value: Value{Kind: String, Text: *d.JsonName}}
+	}
+	if d.DefaultValue != nil && syntax != "proto3" {
+		f.Default = &Option{Name: "default", Value: Value{Kind: Word, Text: *d.DefaultValue}}
 		if f.Type == "string" || f.Type == "bytes" {
 			f.Default.Value.Kind = String
 		}
 	}
-	if optional {
-		oneof = -1
-	}
-	if oneof < 0 && (label != 1 || optional || syntax != "proto3") {
-		for name, n := range numbers {
-			if n == label {
-				f.Label = name
-			}
-		}
-	}
-	return f, oneof
+	return f
 }

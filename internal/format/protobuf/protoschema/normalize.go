@@ -202,7 +202,11 @@ func asMap(v Value) Value {
 	if v.Kind != Nested {
 		return v
 	}
-	return Value{Kind: Map, Entries: []Entry{{v.Nested.Name, asMap(v.Nested.Value)}}}
+	key := v.Nested.Name
+	if v.Nested.Custom {
+		key = "[" + key + "]"
+	}
+	return Value{Kind: Map, Entries: []Entry{{key, asMap(v.Nested.Value)}}}
 }
 
 // merge adds the members of b to a, or replaces other values.

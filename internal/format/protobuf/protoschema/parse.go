@@ -3,225 +3,266 @@
 package protoschema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
+	"io"
+	"math"
 	"strings"
+	"text/scanner"
+
+	"github.com/bufbuild/protocompile/ast"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
 )
 
 const (
-	maxText  = 16 << 20
-	maxDepth = 100
+	maxText = 16 << 20
+	// maxTokens limits the memory of the syntax tree, which takes some hundred bytes for each.
+	maxTokens = 1 << 20
+	maxDepth  = 100
 	// maxTag is what "max" stands for.
 	maxTag = 1<<29 - 1
 )
 
-type parser struct {
-	scanner
-	file  *File
-	depth int
+// Parse parses a .proto file.
+func Parse(text string) (*File, error) {
+	text, err := withinLimits(text)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parse(text, nil)
+	if err != nil {
+		if tolerated, not := parse(withStandIns(text)); not == nil {
+			return tolerated, nil
+		}
+	}
+	return f, err
 }
 
-// Parse parses a .proto file.
-func Parse(in string) (f *File, err error) {
-	if len(in) > maxText {
-		return nil, fmt.Errorf("the schema has %d bytes, at most %d", len(in), maxText)
+// withinLimits checks size and depth before the library sees a text, and replaces comments by blanks: we keep none, and
+// the library works out the column of each.
+func withinLimits(text string) (string, error) {
+	if len(text) > maxText {
+		return "", fmt.Errorf("the schema has %d bytes, at most %d", len(text), maxText)
 	}
+	var s scanner.Scanner
+	s.Init(strings.NewReader(text))
+	s.Mode = scanner.ScanIdents | scanner.ScanInts | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
+	s.Error = func(*scanner.Scanner, string) {} // they are about Go's literals; the library reports those of Protobuf
+	out := []byte(text)
+	var tokens, braces, brackets int
+	for token := s.Scan(); token != scanner.EOF; token = s.Scan() {
+		switch token {
+		case '{':
+			braces++
+		case '}':
+			braces--
+		case '[', '<':
+			brackets++
+		case ']', '>':
+			brackets--
+		case scanner.Comment:
+			comment := out[s.Offset:s.Pos().Offset]
+			if comment[1] == '*' && !strings.HasSuffix(string(comment[2:]), "*/") {
+				return "", syntaxError(s.Line, s.Column, "a comment has no end")
+			}
+			for i, c := range comment {
+				if c != '\n' {
+					comment[i] = ' '
+				}
+			}
+			continue
+		}
+		if braces > maxDepth || braces+brackets > maxDepth+1 { // a field of the innermost message may have options
+			return "", syntaxError(s.Line, s.Column, fmt.Sprintf("nested deeper than %d", maxDepth))
+		}
+		if tokens++; tokens > maxTokens {
+			return "", fmt.Errorf("too complex: the schema has more than %d words and signs; split it into references", maxTokens)
+		}
+	}
+	return string(out), nil
+}
+
+func syntaxError(line, column int, reason string) error {
+	return fmt.Errorf("syntax error at line %d, column %d: %s", line, column, strings.TrimPrefix(reason, "syntax error: "))
+}
+
+// converter makes a File of the library's syntax tree, and refuses what Confluent's parser does not know.
+type converter struct {
+	tree     *ast.FileNode
+	standIns standIns
+	proto3   bool
+	err      error // the first one
+}
+
+// treeOf returns the library's syntax tree. The library goes on after a syntax error, which may end in a panic.
+func treeOf(text io.Reader) (tree *ast.FileNode, err error) {
+	handler := reporter.NewHandler(nil)
 	defer func() {
 		if r := recover(); r != nil {
-			var s syntaxError
-			if e, ok := r.(error); !ok || !errors.As(e, &s) {
-				panic(r)
-			}
-			f, err = nil, s.error
+			err = cmp.Or(handler.Error(), fmt.Errorf("the schema cannot be parsed: %v", r))
+		}
+		if placed, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
+			err = syntaxError(placed.GetPosition().Line, placed.GetPosition().Col, placed.Unwrap().Error())
 		}
 	}()
-	p := parser{scanner: scanner{in: in}, file: &File{}}
-	p.advance()
-	for p.next.kind != end {
-		p.statement()
-	}
-	return p.file, nil
+	return parser.Parse("", text, handler)
 }
 
-func (p *parser) want(kind byte) token {
-	t := p.advance()
-	if t.kind != kind {
-		p.unexpected(t, string(kind))
+func parse(text string, s standIns) (*File, error) {
+	tree, err := treeOf(strings.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+	c := &converter{tree: tree, standIns: s}
+	if f := c.file(); c.err == nil {
+		return f, nil
+	}
+	return nil, c.err
+}
+
+func (c *converter) fail(n ast.Node, format string, args ...any) {
+	if c.err == nil {
+		at := c.tree.NodeInfo(n).Start()
+		c.err = syntaxError(at.Line, at.Col, fmt.Sprintf(format, args...))
+	}
+}
+
+// word returns a name that may have dots.
+func (c *converter) word(n ast.IdentValueNode) string {
+	return c.standIns.original(string(n.AsIdentifier()))
+}
+
+// name returns the name of a declaration.
+func (c *converter) name(n *ast.IdentNode) string {
+	name := c.word(n)
+	if name != n.Val && !identifier.MatchString(name) {
+		c.fail(n, "%q is not a name", name)
+	}
+	return name
+}
+
+func (c *converter) integer(n ast.IntValueNode) int {
+	i, ok := ast.AsInt32(n, math.MinInt32, math.MaxInt32)
+	if !ok {
+		c.fail(n, "expected an integer of 32 bits, not %v", n.Value())
+	}
+	return int(i)
+}
+
+func (c *converter) file() *File {
+	f := &File{}
+	if n := c.tree.Edition; n != nil {
+		c.fail(n, "editions are not supported, only the syntax proto2 and proto3")
+	}
+	if n := c.tree.Syntax; n != nil {
+		if f.Syntax = c.text(n.Syntax); f.Syntax != "proto2" && f.Syntax != "proto3" {
+			c.fail(n, "unexpected syntax: %s", f.Syntax)
+		}
+	}
+	c.proto3 = f.Syntax == "proto3"
+	for _, n := range c.tree.Decls {
+		switch n := n.(type) {
+		case *ast.PackageNode:
+			f.Package = c.word(n.Name)
+		case *ast.ImportNode:
+			if n.Public != nil {
+				f.Public = append(f.Public, c.text(n.Name))
+			} else {
+				f.Imports = append(f.Imports, c.text(n.Name))
+			}
+		case *ast.OptionNode:
+			f.Options = append(f.Options, c.option(n))
+		case *ast.MessageNode:
+			f.Types = append(f.Types, declare(c, &Type{Name: c.name(n.Name)}, n.Decls, false))
+		case *ast.EnumNode:
+			f.Types = append(f.Types, declare(c, &Type{Name: c.name(n.Name), Enum: true}, n.Decls, false))
+		case *ast.ExtendNode:
+			f.Extends = append(f.Extends, &Extend{c.word(n.Extendee), fields(c, n.Decls)})
+		case *ast.ServiceNode:
+			f.Services = append(f.Services, c.service(n))
+		}
+	}
+	return f
+}
+
+// declare adds the declarations of a message, an enum or a oneof to t.
+func declare[N ast.Node](c *converter, t *Type, nodes []N, inOneof bool) *Type {
+	for _, n := range nodes {
+		if c.addRanges(t, n) {
+			continue
+		}
+		switch n := ast.Node(n).(type) {
+		case *ast.MessageNode:
+			t.Types = append(t.Types, declare(c, &Type{Name: c.name(n.Name)}, n.Decls, false))
+		case *ast.EnumNode:
+			t.Types = append(t.Types, declare(c, &Type{Name: c.name(n.Name), Enum: true}, n.Decls, false))
+		case *ast.OptionNode:
+			t.Options = append(t.Options, c.option(n))
+		case *ast.ReservedNode:
+			t.Reserved = append(t.Reserved, c.reserved(n))
+		case *ast.ExtensionRangeNode:
+			t.Extensions = append(t.Extensions, &Ranges{c.ranges(n.Ranges), c.options(n.Options)})
+		case *ast.ExtendNode:
+			t.Extends = append(t.Extends, &Extend{c.word(n.Extendee), fields(c, n.Decls)})
+		case *ast.OneofNode:
+			o := declare(c, &Type{}, n.Decls, true)
+			t.Oneofs = append(t.Oneofs, &Oneof{c.name(n.Name), o.Options, o.Fields, o.Groups})
+		case *ast.EnumValueNode:
+			t.Constants = append(t.Constants, &Constant{c.word(n.Name), c.integer(n.Number), c.options(n.Options)})
+		case *ast.GroupNode:
+			t.Groups = append(t.Groups, c.field(n, inOneof))
+		case ast.FieldDeclNode:
+			t.Fields = append(t.Fields, c.field(n, inOneof))
+		}
 	}
 	return t
 }
 
-func (p *parser) unexpected(t token, want string) {
-	switch {
-	case t.kind == end:
-		p.fail(t.at, "unexpected end of file")
-	case want == string(rune(word)):
-		want = "a word"
-	case want == string(rune(text)):
-		want = "a string"
-	}
-	p.fail(t.at, "expected %s, not %q", want, t.text)
-}
-
-func (p *parser) word() string { return p.want(word).text }
-
-// name reads an identifier.
-func (p *parser) name() string {
-	t := p.want(word)
-	if strings.ContainsAny(t.text, ".-+") || t.text[0] >= '0' && t.text[0] <= '9' {
-		p.fail(t.at, "%q is not a name", t.text)
-	}
-	return t.text
-}
-
-// skip reads a character if it comes next.
-func (p *parser) skip(kind byte) bool {
-	if p.next.kind != kind {
-		return false
-	}
-	p.advance()
-	return true
-}
-
-// body reads statements up to the closing brace.
-func (p *parser) body(statement func()) {
-	p.want('{')
-	if p.depth++; p.depth > maxDepth {
-		p.fail(p.next.at, "nested deeper than %d", maxDepth)
-	}
-	for !p.skip('}') {
-		if p.skip(';') {
-			continue
-		}
-		if p.next.kind == end {
-			p.fail(p.next.at, "unexpected end of file")
-		}
-		statement()
-	}
-	p.depth--
-	p.skip(';')
-}
-
-func (p *parser) statement() {
-	if p.skip(';') {
-		return
-	}
-	f := p.file
-	t := p.want(word)
-	switch t.text {
-	case "syntax":
-		p.want('=')
-		if f.Syntax = p.want(text).text; f.Syntax != "proto2" && f.Syntax != "proto3" {
-			p.fail(t.at, "unexpected syntax: %s", f.Syntax)
-		}
-		p.want(';')
-	case "edition":
-		p.fail(t.at, "editions are not supported, only the syntax proto2 and proto3")
-	case "package":
-		f.Package = p.word()
-		p.want(';')
-	case "import":
-		list := &f.Imports
-		if p.next.kind == word {
-			if kind := p.word(); kind == "public" {
-				list = &f.Public
-			}
-		}
-		*list = append(*list, p.want(text).text)
-		p.want(';')
-	case "option":
-		f.Options = append(f.Options, p.optionStatement())
-	case "message":
-		f.Types = append(f.Types, p.message())
-	case "enum":
-		f.Types = append(f.Types, p.enum())
-	case "extend":
-		f.Extends = append(f.Extends, p.extend())
-	case "service":
-		f.Services = append(f.Services, p.service())
-	default:
-		p.fail(t.at, "unexpected %q", t.text)
-	}
-}
-
-func (p *parser) message() *Type {
-	m := &Type{Name: p.name()}
-	p.body(func() {
-		switch t := p.next; t.text {
-		case "message":
-			p.advance()
-			m.Types = append(m.Types, p.message())
-		case "enum":
-			p.advance()
-			m.Types = append(m.Types, p.enum())
-		case "option":
-			p.advance()
-			m.Options = append(m.Options, p.optionStatement())
-		case "reserved":
-			p.advance()
-			m.Reserved = append(m.Reserved, p.ranges())
-		case "extensions":
-			p.advance()
-			m.Extensions = append(m.Extensions, p.ranges())
-		case "extend":
-			p.advance()
-			m.Extends = append(m.Extends, p.extend())
-		case "oneof":
-			p.advance()
-			m.Oneofs = append(m.Oneofs, p.oneof())
+// fields returns the declarations of a group or an extend statement.
+func fields[N ast.Node](c *converter, nodes []N) (list []*Field) {
+	for _, n := range nodes {
+		switch n := ast.Node(n).(type) {
+		case *ast.EmptyDeclNode:
+		case ast.FieldDeclNode:
+			list = append(list, c.field(n, false))
 		default:
-			if f := p.field(false); f.Type == "" {
-				m.Groups = append(m.Groups, f)
-			} else {
-				m.Fields = append(m.Fields, f)
-			}
+			c.fail(n, "a group can only have fields")
 		}
-	})
-	return m
+	}
+	return list
 }
 
-func (p *parser) oneof() *Oneof {
-	o := &Oneof{Name: p.name()}
-	p.body(func() {
-		if p.next.text == "option" {
-			p.advance()
-			o.Options = append(o.Options, p.optionStatement())
-		} else if f := p.field(true); f.Type == "" {
-			o.Groups = append(o.Groups, f)
-		} else {
-			o.Fields = append(o.Fields, f)
-		}
-	})
-	return o
-}
-
-var labels = []string{"required", "optional", "repeated"}
-
-// field reads a field. A group is a field without a type.
-func (p *parser) field(inOneof bool) *Field {
+// field converts a field. A group is a field without a type.
+func (c *converter) field(n ast.FieldDeclNode, inOneof bool) *Field {
 	f := &Field{}
-	t := p.want(word)
-	if slices.Contains(labels, t.text) {
-		f.Label = t.text
-		t = p.want(word)
-	} else if p.file.Syntax != "proto3" && !inOneof && !(t.text == "map" && p.next.kind == '<') {
-		p.fail(t.at, "unexpected label: %s", t.text)
+	var label ast.FieldLabel
+	var tag *ast.UintLiteralNode
+	switch n := n.(type) {
+	case *ast.FieldNode:
+		label, f.Type, f.Name, tag = n.Label, c.word(n.FldType), n.Name.Val, n.Tag
+	case *ast.MapFieldNode:
+		f.Type, f.Name, tag = "map<"+c.word(n.MapType.KeyType)+", "+c.word(n.MapType.ValueType)+">", n.Name.Val, n.Tag
+	case *ast.GroupNode:
+		label, f.Name, tag, f.Fields = n.Label, n.Name.Val, n.Tag, fields(c, n.Decls)
 	}
-	f.Type = t.text
-	if t.text == "group" {
-		f.Type = ""
-	} else if t.text == "map" && p.skip('<') {
-		key := p.word()
-		p.want(',')
-		f.Type = "map<" + key + ", " + p.word() + ">"
-		p.want('>')
+	if label.IsPresent() {
+		f.Label = label.Val
 	}
-	f.Name = p.name()
-	p.want('=')
-	f.Tag = p.integer()
-	for _, o := range p.options() {
+	if tag != nil {
+		f.Tag = c.integer(tag)
+	}
+	if head, ok := c.standIns[f.Name].(Field); ok {
+		f.Label, f.Type, f.Name, f.Tag = head.Label, head.Type, head.Name, head.Tag
+	}
+	switch _, _, isMap := MapTypes(f.Type); {
+	case f.Label == "" && !c.proto3 && !inOneof && !isMap:
+		c.fail(n, "unexpected label: %s", f.Type)
+	case tag == nil:
+		c.fail(n, "the field %s has no number", f.Name)
+	}
+	for _, o := range c.options(n.GetOptions()) {
 		switch {
 		case o.Name == "default" && !o.Custom:
 			f.Default = o
@@ -231,116 +272,50 @@ func (p *parser) field(inOneof bool) *Field {
 			f.Options = append(f.Options, o)
 		}
 	}
-	if t.text == "group" {
-		p.body(func() { f.Fields = append(f.Fields, p.field(false)) })
-		return f
-	}
-	p.want(';')
 	return f
 }
 
-func (p *parser) integer() int {
-	t := p.want(word)
-	n, err := strconv.ParseInt(t.text, 0, 32)
-	if err != nil {
-		p.fail(t.at, "expected an integer, not %q", t.text)
+func (c *converter) reserved(n *ast.ReservedNode) *Ranges {
+	if len(n.Identifiers) > 0 {
+		c.fail(n, "reserved names need quotes")
 	}
-	return int(n)
-}
-
-func (p *parser) enum() *Type {
-	e := &Type{Name: p.name(), Enum: true}
-	p.body(func() {
-		switch name := p.word(); {
-		case name == "option" && p.next.kind != '=':
-			e.Options = append(e.Options, p.optionStatement())
-		case name == "reserved" && p.next.kind != '=':
-			e.Reserved = append(e.Reserved, p.ranges())
-		default:
-			p.want('=')
-			c := &Constant{Name: name, Tag: p.integer()}
-			c.Options = p.options()
-			e.Constants = append(e.Constants, c)
-			p.want(';')
-		}
-	})
-	return e
-}
-
-func (p *parser) ranges() *Ranges {
-	r := &Ranges{}
-	for {
-		if p.next.kind == text {
-			r.List = append(r.List, Range{Name: p.advance().text})
-		} else {
-			from := p.integer()
-			to := from
-			if p.next.text == "to" {
-				p.advance()
-				if to = maxTag; p.next.text == "max" {
-					p.advance()
-				} else {
-					to = p.integer()
-				}
-			}
-			r.List = append(r.List, Range{From: from, To: to})
-		}
-		if !p.skip(',') {
-			break
-		}
+	r := &Ranges{List: c.ranges(n.Ranges)}
+	for _, name := range n.Names {
+		r.List = append(r.List, Range{Name: c.text(name)})
 	}
-	r.Options = p.options()
-	p.want(';')
 	return r
 }
 
-func (p *parser) extend() *Extend {
-	e := &Extend{Name: p.word()}
-	p.body(func() { e.Fields = append(e.Fields, p.field(false)) })
-	return e
+func (c *converter) ranges(nodes []*ast.RangeNode) (list []Range) {
+	for _, n := range nodes {
+		r := Range{From: c.integer(n.StartVal), To: maxTag}
+		if n.EndVal != nil {
+			r.To = c.integer(n.EndVal)
+		} else if n.Max == nil {
+			r.To = r.From
+		}
+		list = append(list, r)
+	}
+	return list
 }
 
-func (p *parser) service() *Service {
-	s := &Service{Name: p.name()}
-	p.body(func() {
-		switch t := p.want(word); t.text {
-		case "option":
-			s.Options = append(s.Options, p.optionStatement())
-		case "rpc":
-			s.Methods = append(s.Methods, p.method())
-		default:
-			p.fail(t.at, "unexpected %q", t.text)
+func (c *converter) service(n *ast.ServiceNode) *Service {
+	s := &Service{Name: c.name(n.Name), Options: declare(c, &Type{}, n.Decls, false).Options}
+	for _, n := range n.Decls {
+		if n, ok := n.(*ast.RPCNode); ok {
+			m := &Method{Name: c.name(n.Name), Options: declare(c, &Type{}, n.Decls, false).Options}
+			m.Request, m.RequestStreams = c.messageType(n.Input)
+			m.Response, m.ResponseStreams = c.messageType(n.Output)
+			s.Methods = append(s.Methods, m)
 		}
-	})
+	}
 	return s
 }
 
-func (p *parser) method() *Method {
-	m := &Method{Name: p.name()}
-	m.Request, m.RequestStreams = p.messageType()
-	if t := p.want(word); t.text != "returns" {
-		p.fail(t.at, "expected returns, not %q", t.text)
+// messageType converts a request or a response. Without a blank, stream.A is a name, not a stream of .A.
+func (c *converter) messageType(n *ast.RPCTypeNode) (name string, streams bool) {
+	if n.Stream != nil && c.tree.NodeInfo(n.MessageType).LeadingWhitespace() == "" {
+		return "stream" + c.word(n.MessageType), false
 	}
-	m.Response, m.ResponseStreams = p.messageType()
-	if p.next.kind != '{' {
-		p.want(';')
-		return m
-	}
-	p.body(func() {
-		if t := p.want(word); t.text != "option" {
-			p.fail(t.at, "unexpected %q", t.text)
-		}
-		m.Options = append(m.Options, p.optionStatement())
-	})
-	return m
-}
-
-func (p *parser) messageType() (name string, streams bool) {
-	p.want('(')
-	name = p.word()
-	if name == "stream" && p.next.kind == word {
-		name, streams = p.word(), true
-	}
-	p.want(')')
-	return name, streams
+	return c.word(n.MessageType), n.Stream != nil
 }

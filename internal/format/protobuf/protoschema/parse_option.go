@@ -3,111 +3,86 @@
 package protoschema
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/bufbuild/protocompile/ast"
 )
 
-func (p *parser) optionStatement() *Option {
-	o := p.option('=')
-	p.want(';')
-	return o
+// options converts options in brackets, if there are any.
+func (c *converter) options(n *ast.CompactOptionsNode) (list []*Option) {
+	for _, o := range n.GetElements() {
+		list = append(list, c.option(o))
+	}
+	return list
 }
 
-// options reads options in brackets, if there are any.
-func (p *parser) options() []*Option {
-	if !p.skip('[') {
-		return nil
-	}
-	var list []*Option
-	for {
-		list = append(list, p.option('='))
-		if p.skip(']') {
-			return list
+// option converts a name and a value. In (a).b.c, b is an option within a, and c within b.
+func (c *converter) option(n *ast.OptionNode) *Option {
+	var path []*Option
+	for _, part := range n.Name.Parts {
+		if part.IsExtension() {
+			path = append(path, &Option{Name: c.word(part.Name), Custom: true})
+			continue
 		}
-		p.want(',')
+		names := c.word(part.Name) // a stand-in may have dots
+		if names == "" {
+			continue
+		}
+		for _, name := range strings.SplitN(strings.TrimSuffix(names, "."), ".", maxDepth+1) {
+			path = append(path, &Option{Name: name})
+		}
 	}
+	if len(path) > maxDepth {
+		c.fail(n, "nested deeper than %d", maxDepth)
+	}
+	value := c.value(n.Val)
+	for _, o := range slices.Backward(path) {
+		o.Value, value = value, Value{Kind: Nested, Nested: o}
+	}
+	return path[0]
 }
 
-// option reads a name and a value. In (a).b.c, b is an option within a, and c within b.
-func (p *parser) option(separator byte) *Option {
-	o := &Option{}
-	rest := ""
-	if p.skip('(') {
-		o.Name, o.Custom = p.word(), true
-		p.want(')')
-		if p.next.kind == word && strings.HasPrefix(p.next.text, ".") {
-			rest = p.word()[1:]
-		}
-	} else {
-		o.Name, rest, _ = strings.Cut(p.word(), ".")
-	}
-	p.want(separator)
-	value := p.value()
-	names := strings.Split(rest, ".")
-	for _, name := range slices.Backward(names) {
-		if rest != "" {
-			value = Value{Kind: Nested, Nested: &Option{Name: name, Value: value}}
-		}
-	}
-	o.Value = value
-	return o
-}
-
-func (p *parser) value() Value {
-	if p.depth++; p.depth > maxDepth {
-		p.fail(p.next.at, "nested deeper than %d", maxDepth)
-	}
-	defer func() { p.depth-- }()
-	switch p.next.kind {
-	case text:
-		return Value{Kind: String, Text: p.advance().text}
-	case '{', '<':
-		return p.mapping(p.advance().kind + 2) // } and > come two after { and <
-	case '[':
-		p.advance()
+// value converts a value. Numbers keep their spelling.
+func (c *converter) value(n ast.ValueNode) Value {
+	switch n := n.(type) {
+	case ast.StringValueNode:
+		return Value{Kind: String, Text: c.text(n)}
+	case *ast.MessageLiteralNode:
+		return c.mapping(n)
+	case *ast.ArrayLiteralNode:
 		v := Value{Kind: List}
-		for !p.skip(']') {
-			v.List = append(v.List, p.value())
-			if p.next.kind != ']' {
-				p.want(',')
-			}
+		for _, element := range n.Elements {
+			v.List = append(v.List, c.value(element))
 		}
 		return v
 	}
-	t := p.want(word)
-	digits := strings.TrimLeft(t.text, "+-")
-	if digits != "" && (digits[0] >= '0' && digits[0] <= '9' || digits[0] == '.') {
-		return Value{Kind: Number, Text: t.text}
+	text := c.standIns.original(strings.Join(strings.Fields(c.tree.NodeInfo(n).RawText()), ""))
+	if digits := strings.TrimLeft(text, "+-"); strings.IndexAny(digits, ".0123456789") == 0 {
+		return Value{Kind: Number, Text: text}
 	}
-	return Value{Kind: Word, Text: t.text}
+	return Value{Kind: Word, Text: text}
 }
 
-// mapping reads the members of a message literal. Values with the same key become a list.
-func (p *parser) mapping(closing byte) Value {
-	v := Value{Kind: Map}
-	for !p.skip(closing) {
-		key := ""
-		if p.skip('[') {
-			key = "[" + p.word()
-			if p.skip('/') {
-				key += "/" + p.word()
-			}
-			p.want(']')
-			key += "]"
+// mapping converts a message literal. Values with the same key become a list.
+func (c *converter) mapping(n *ast.MessageLiteralNode) Value {
+	v, positions := Value{Kind: Map}, map[string]int{}
+	for _, member := range n.Elements {
+		key, value := c.word(member.Name.Name), c.value(member.Val)
+		switch {
+		case c.standIns[key] == bareList{}:
+			return value
+		case member.Name.IsAnyTypeReference():
+			key = "[" + c.word(member.Name.URLPrefix) + "/" + key + "]"
+		case member.Name.IsExtension():
+			key = "[" + key + "]"
+		}
+		if i, known := positions[key]; known {
+			v.Entries[i].Value = joined(v.Entries[i].Value, value)
 		} else {
-			key = p.word()
-		}
-		if !p.skip(':') && p.next.kind != '{' && p.next.kind != '<' {
-			p.unexpected(p.advance(), ":")
-		}
-		value := p.value()
-		if known := v.Get(key); known != nil {
-			*known = joined(*known, value)
-		} else {
-			v.Entries = append(v.Entries, Entry{key, value})
-		}
-		if !p.skip(',') {
-			p.skip(';')
+			positions[key], v.Entries = len(v.Entries), append(v.Entries, Entry{key, value})
 		}
 	}
 	return v
@@ -123,4 +98,36 @@ func joined(a, b Value) Value {
 		a.List = append(a.List, b)
 	}
 	return a
+}
+
+// text returns a string. Adjacent strings are one.
+func (c *converter) text(n ast.StringValueNode) string {
+	literals := []ast.Node{n}
+	if several, ok := n.(*ast.CompoundStringLiteralNode); ok {
+		literals = several.Children()
+	}
+	var b strings.Builder
+	for _, literal := range literals {
+		text, ok := unquote(c.standIns.original(c.tree.NodeInfo(literal).RawText()))
+		if !ok {
+			c.fail(literal, "unknown escape sequence")
+		}
+		b.WriteString(text)
+	}
+	return b.String()
+}
+
+var escape = regexp.MustCompile(`\\(?:[xX][0-9a-fA-F]{1,2}|[0-7]{1,3}|.)`)
+
+// unquote reads a literal as Confluent does: \377 is the character with that number. The library makes a byte of it.
+func unquote(literal string) (text string, ok bool) {
+	ok = true
+	return escape.ReplaceAllStringFunc(literal[1:len(literal)-1], func(sequence string) string {
+		if i := strings.IndexByte(`abfnrtv\'"?`, sequence[1]); i >= 0 {
+			return "\a\b\f\n\r\t\v\\'\"?"[i : i+1]
+		}
+		n, err := strconv.ParseUint("0"+sequence[1:], 0, 16) // 0x41 or 0101
+		ok = ok && err == nil
+		return string(rune(n))
+	}), ok
 }
