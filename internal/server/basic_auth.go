@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/textfile"
 )
 
@@ -79,7 +79,7 @@ func check(passwords map[string]string) func(user, password string) bool {
 
 // roles reads the rights of the users of the REST API; nil if everybody can do everything. passwords says that users have
 // passwords.
-func (d *Daemon) roles(passwords bool) (*rest.Roles, error) {
+func (d *Daemon) roles(passwords bool) (*access.Roles, error) {
 	path := d.settings.String(config.RolesFile)
 	if path == "" {
 		return nil, nil
@@ -91,7 +91,7 @@ func (d *Daemon) roles(passwords bool) (*rest.Roles, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the roles: %w", err)
 	}
-	roles, err := rest.ParseRoles(string(text))
+	roles, err := access.ParseRoles(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/connectd/connectd/internal/broker"
 	"github.com/connectd/connectd/internal/broker/store"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/server/datadir"
 )
 
@@ -29,7 +29,7 @@ func (d *Daemon) startBroker(ctx context.Context) error {
 	if err != nil {
 		return exit.Invalidf("%w", err)
 	}
-	o.Dir, o.Log, o.Warnings, o.Store = filepath.Join(d.dir.Path(), datadir.Broker), d.log.With(rest.ComponentKey, "broker"), d.warnings, store.Options{Crash: crashPoint()}
+	o.Dir, o.Log, o.Warnings, o.Store = filepath.Join(d.dir.Path(), datadir.Broker), d.log.With(logging.ComponentKey, "broker"), d.warnings, store.Options{Crash: crashPoint()}
 	b, err := broker.Start(ctx, o)
 	var damage *store.DamageError
 	if errors.As(err, &damage) {

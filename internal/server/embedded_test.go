@@ -17,10 +17,10 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/file"
-	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/format/avro"
 	"github.com/connectd/connectd/internal/format/registered"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/registry"
 	"github.com/connectd/connectd/internal/server/datadir"
 	"github.com/connectd/connectd/internal/testkit"
@@ -44,7 +44,7 @@ func TestSecureBrokerAndRegistry(t *testing.T) {
 			}
 			return &connect.Plugins{Sources: []connect.SourcePlugin{file.SourcePlugin()}, Converters: format.Plugins(avro.Plugin(registered.Options{Open: open, DefaultURL: s.Registry.URL()}))}
 		},
-		log: slog.New(slog.DiscardHandler), levels: &rest.Levels{}, out: io.Discard, warnings: connect.NewWarnings(slog.New(slog.DiscardHandler)),
+		log: slog.New(slog.DiscardHandler), levels: &logging.Levels{}, out: io.Discard, warnings: connect.NewWarnings(slog.New(slog.DiscardHandler)),
 	}
 	t.Cleanup(func() { testkit.Must(t, d.stop()) })
 	testkit.Must(t, d.start(testkit.Deadline(t)))

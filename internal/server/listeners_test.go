@@ -20,6 +20,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/rest"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/java/javakeystore"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -53,7 +54,7 @@ func TestSecureListener(t *testing.T) {
 	testkit.Must(t, d.openListeners("listeners", rest.Whole))
 	access, err := basicAuth(d.settings, "-Xmx1g -Djava.security.auth.login.config="+jaas)
 	testkit.Must(t, err)
-	server := rest.New(rest.Options{Version: "4.3.1", Plugins: &connect.Plugins{}, Levels: &rest.Levels{}, Access: access})
+	server := rest.New(rest.Options{Version: "4.3.1", Plugins: &connect.Plugins{}, Levels: &logging.Levels{}, Access: access})
 	go func() { _ = server.Serve(d.listeners[0]) }()
 	defer func() { testkit.Must(t, server.Close(t.Context())) }()
 
@@ -105,7 +106,7 @@ func TestRolesOfClientCertificates(t *testing.T) {
 	testkit.Must(t, d.openListeners("listeners", rest.Whole))
 	roles, err := d.roles(false)
 	testkit.Must(t, err)
-	server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &rest.Levels{}, Roles: roles})
+	server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &logging.Levels{}, Roles: roles})
 	go func() { _ = server.Serve(d.listeners[0]) }()
 	defer func() { testkit.Must(t, server.Close(t.Context())) }()
 	transport := &http.Transport{TLSClientConfig: clientTLS(t)}
@@ -249,7 +250,7 @@ func TestWorkersWithTLS(t *testing.T) {
 	serve := func(settings map[string]string, h parts) {
 		d := &Daemon{settings: load(t, settings)}
 		testkit.Must(t, d.openListeners("listeners", rest.Whole))
-		server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &rest.Levels{}, Peers: d.peers})
+		server := rest.New(rest.Options{Plugins: &connect.Plugins{}, Levels: &logging.Levels{}, Peers: d.peers})
 		server.SetHerder(&rest.Herder{Worker: h, Catalog: h, Connectors: h})
 		go func() { _ = server.Serve(d.listeners[0]) }()
 		t.Cleanup(func() { testkit.Must(t, server.Close(context.Background())) })

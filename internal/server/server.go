@@ -23,9 +23,11 @@ import (
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/process"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/server/datadir"
@@ -48,7 +50,7 @@ type Daemon struct {
 	plugins  Plugins
 	settings config.Settings
 	log      *slog.Logger
-	levels   *rest.Levels
+	levels   *logging.Levels
 	out      io.Writer
 	// warnings are about the worker itself; tasks have their own.
 	warnings *connect.Warnings
@@ -90,12 +92,12 @@ type Options struct {
 // connectors.
 func Run(ctx context.Context, o Options, started func(context.Context, *Daemon) error) error {
 	tuneGC()
-	settings, levels := o.Settings, &rest.Levels{}
+	settings, levels := o.Settings, &logging.Levels{}
 	if o.NoAudit {
 		levels.WithoutAudit()
 	}
 	levels.Set(settings.String(config.LogLevel))
-	log := slog.New(levels.Handler(NewLogger(os.Stderr, settings.String(config.LogFormat), rest.Everything).Handler()))
+	log := slog.New(levels.Handler(NewLogger(os.Stderr, settings.String(config.LogFormat), logging.Everything).Handler()))
 	ctx, stop := SignalContext(ctx, log)
 	defer stop()
 	d := &Daemon{plugins: o.Plugins, settings: settings, log: log, levels: levels, out: o.Out, warnings: connect.NewWarnings(log)}
@@ -137,7 +139,7 @@ func (d *Daemon) start(ctx context.Context) error {
 	if err != nil {
 		return exit.Invalidf("response.http.headers.config: %w", err)
 	}
-	crossOrigin, err := rest.ParseCrossOrigin(d.settings.String("access.control.allow.origin"), d.settings.String("access.control.allow.methods"))
+	crossOrigin, err := access.ParseCrossOrigin(d.settings.String("access.control.allow.origin"), d.settings.String("access.control.allow.methods"))
 	if err != nil {
 		return exit.Invalidf("access.control.allow.origin: %w", err)
 	}

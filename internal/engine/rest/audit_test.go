@@ -11,22 +11,24 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 // TestAuditLogEndsOnlyWithATrace sets each logger to each level, on a worker whose file has log.level=OFF.
 func TestAuditLogEndsOnlyWithATrace(t *testing.T) {
 	for _, logger := range []string{"root", "audit", "rest", "connector", "connector.billing", "org.apache.kafka.connect", "org"} {
-		for name, level := range levelNames {
+		for _, name := range []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"} {
+			level, _ := logging.ParseLevel(name)
 			var log bytes.Buffer
-			levels := &Levels{}
+			levels := &logging.Levels{}
 			levels.Set("OFF")
-			s := New(Options{Plugins: &connect.Plugins{}, Levels: levels, Log: slog.New(levels.Handler(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: Everything})))})
+			s := New(Options{Plugins: &connect.Plugins{}, Levels: levels, Log: slog.New(levels.Handler(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: logging.Everything})))})
 			s.SetHerder(partsOf(&tenants{}))
 			for range 2 { // the second time, it may be off already
 				log.Reset()
 				ask(s, "PUT", "/admin/loggers/"+logger, `{"level":"`+name+`"}`)
-				if want := "logger=" + logger + " status=200 new_level=" + levelName(level); !strings.Contains(log.String(), want) {
+				if want := "logger=" + logger + " status=200 new_level=" + logging.LevelName(level); !strings.Contains(log.String(), want) {
 					t.Errorf("the log has %q, want %s", log.String(), want)
 				}
 			}
@@ -44,13 +46,13 @@ func TestAuditLogEndsOnlyWithATrace(t *testing.T) {
 // A change with scope=cluster leaves a trace on the other workers too.
 func TestAuditLogHasChangesFromOtherWorkers(t *testing.T) {
 	var log bytes.Buffer
-	levels := &Levels{}
+	levels := &logging.Levels{}
 	s := New(Options{Plugins: &connect.Plugins{}, Levels: levels, Log: slog.New(levels.Handler(slog.NewTextHandler(&log, nil)))})
 	h := &herder{keys: [][]byte{[]byte("0123456789abcdef0123456789abcdef")}}
 	s.SetHerder(partsOf(h))
 	const body = `{"level":"OFF"}`
 	r := httptest.NewRequest("POST", internalPath+"loggers/audit", strings.NewReader(body))
-	testkit.Must(t, s.signed.sign(h, r, h.URL(), []byte(body)))
+	testkit.Must(t, s.signed.Sign(h, r, h.URL(), []byte(body)))
 	s.mux.ServeHTTP(httptest.NewRecorder(), r)
 	if got := log.String(); !strings.Contains(got, "user=WORKER") || !strings.Contains(got, "logger=audit status=200 new_level=OFF") {
 		t.Errorf("the log has %q", got)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/topics"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
@@ -22,7 +23,7 @@ func createConnector(ctx context.Context, h *Herder, r *http.Request) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := callerOf(ctx).check(change, req.name); err != nil {
+	if err := access.CallerOf(ctx).Check(access.Change, req.name); err != nil {
 		return nil, err
 	}
 	info, err := h.Connectors.Create(ctx, req.name, req.config, req.target, req.offsets...)
@@ -105,7 +106,7 @@ func restartConnector(ctx context.Context, h *Herder, r *http.Request) (any, err
 	if !req.IncludeTasks && !req.OnlyFailed {
 		return &reply{status: http.StatusNoContent}, nil
 	}
-	return &reply{status: http.StatusAccepted, body: callerOf(ctx).status(status)}, nil
+	return &reply{status: http.StatusAccepted, body: access.CallerOf(ctx).Status(status)}, nil
 }
 
 func setTarget(target topics.Target, status int) handler {
@@ -158,7 +159,7 @@ func getOffsets(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	}
 	entries := []entry{}
 	for _, p := range ps {
-		entries = append(entries, entry{asJSON(p.Partition), asJSON(callerOf(ctx).offset(r.PathValue("name"), p.Offset))})
+		entries = append(entries, entry{asJSON(p.Partition), asJSON(access.CallerOf(ctx).Offset(r.PathValue("name"), p.Offset))})
 	}
 	return map[string]any{"offsets": entries}, nil
 }
@@ -190,7 +191,7 @@ func validateConfig(ctx context.Context, h *Herder, r *http.Request) (any, error
 	}
 	config, nulls := withoutNulls(settings)
 	if name := config["name"]; name != "" { // the worker adds the secrets of this connector
-		if err := callerOf(ctx).check(change, name); err != nil {
+		if err := access.CallerOf(ctx).Check(access.Change, name); err != nil {
 			return nil, err
 		}
 	}

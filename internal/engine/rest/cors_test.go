@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -24,7 +25,7 @@ func TestCrossOrigin(t *testing.T) {
 		s := server(&herder{})
 		s.o.Access = func(_, password string) bool { return password == "x" }
 		var err error
-		s.o.CrossOrigin, err = ParseCrossOrigin(c.origins, c.methods)
+		s.o.CrossOrigin, err = access.ParseCrossOrigin(c.origins, c.methods)
 		testkit.Must(t, err)
 		for _, local := range []bool{false, true} {
 			ep := endpoint{s: s, local: local}
@@ -41,7 +42,7 @@ func TestCrossOrigin(t *testing.T) {
 			}
 		}
 	}
-	if _, err := ParseCrossOrigin("https://*[", ""); err == nil || !strings.Contains(err.Error(), "https://*[ is neither") {
+	if _, err := access.ParseCrossOrigin("https://*[", ""); err == nil || !strings.Contains(err.Error(), "https://*[ is neither") {
 		t.Errorf("an invalid origin: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/replay"
 	"github.com/connectd/connectd/internal/engine/resources"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/topics"
@@ -51,7 +52,7 @@ type Worker interface {
 type Catalog interface {
 	Names() []string
 	Sync(ctx context.Context) error
-	Keys
+	access.Keys
 }
 
 // Connectors reads and changes configurations.
@@ -119,4 +120,12 @@ type Tasks interface {
 	ReadStateHere(ctx context.Context, name string, q live.StateQuery, fn func(live.StateEntry) bool) error
 	Signal(ctx context.Context, name string, s connect.Signal) error
 	Tap(ctx context.Context, name string, q live.TapQuery, opened func(), fn func(trace.Trace) bool) error
+}
+
+// usage returns what decides about the rights for topics.
+func (h *Herder) usage() access.TopicUsage {
+	return struct {
+		Catalog
+		Topics
+	}{h.Catalog, h.Topics}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -42,15 +43,15 @@ func (s *Server) internalRoutes() {
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.mux.HandleFunc(method+" "+internalPath+path, func(w http.ResponseWriter, r *http.Request) {
-			c := &caller{user: otherWorker}
-			w = &auditWriter{ResponseWriter: w, log: func(status int) { s.audit.log(c, r, status) }}
+			c := access.NewCaller(otherWorker, nil)
+			w, _ = s.audit.Watch(c, r, w)
 			if err := s.fromPeer(r); err != nil {
-				c.user = Anonymous
+				c.User = access.Anonymous
 				s.o.Log.Warn("refused a request that should come from another worker", "client", r.RemoteAddr, "request", r.Method+" "+r.URL.Path, "error", err)
 				answer(w, nil, err)
 				return
 			}
-			ctx, cancel := context.WithTimeout(context.WithValue(r.Context(), callerKey{}, c), requestTimeout)
+			ctx, cancel := context.WithTimeout(access.WithCaller(r.Context(), c), requestTimeout)
 			defer cancel()
 			result, err := do(ctx, s.herder, r)
 			finish(w, result, err)
@@ -85,7 +86,7 @@ func (s *Server) callWith(ctx context.Context, h *Herder, peer, method, path str
 		return nil, err
 	}
 	req.Header.Set("User-Agent", "connectd")
-	if err := s.signed.sign(h.Catalog, req, peer, body); err != nil {
+	if err := s.signed.Sign(h.Catalog, req, peer, body); err != nil {
 		return nil, err
 	}
 	if method == http.MethodGet {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/resources"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 )
 
 // deleteConnector answers as Kafka Connect does, without a body, unless it is asked to drop the connector's resources.
@@ -40,8 +40,8 @@ func getLeftovers(ctx context.Context, h *Herder, r *http.Request) (any, error) 
 		return nil, err
 	}
 	all, err := h.Resources.Leftovers(ctx, r.PathValue("name"))
-	c := callerOf(ctx)
-	return slices.DeleteFunc(all, func(l resources.Leftover) bool { return !c.roles.allow(c.user, read, l.Connector) }), err
+	c := access.CallerOf(ctx)
+	return slices.DeleteFunc(all, func(l resources.Leftover) bool { return !c.Allows(access.Read, l.Connector) }), err
 }
 
 func dropLeftovers(ctx context.Context, h *Herder, r *http.Request) (any, error) {
@@ -54,11 +54,4 @@ func dropLeftovers(ctx context.Context, h *Herder, r *http.Request) (any, error)
 
 func dismissLeftovers(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	return &reply{status: http.StatusNoContent}, h.Resources.DismissLeftovers(ctx, r.PathValue("name"))
-}
-
-// visibleWarnings removes the worker's warnings about resources of connectors that the caller cannot read.
-func (c *caller) visibleWarnings(all []connect.Warning) []connect.Warning {
-	return slices.DeleteFunc(all, func(w connect.Warning) bool {
-		return w.Kind == resources.WarnLeft && !c.roles.allow(c.user, read, w.Subject)
-	})
 }

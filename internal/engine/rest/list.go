@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -16,17 +17,17 @@ import (
 // these. They share a response, since it takes about 0.1 ms per connector.
 func (s *Server) listConnectors(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	expand, asked := r.URL.Query()["expand"]
-	c := callerOf(ctx)
+	c := access.CallerOf(ctx)
 	if !asked {
-		return append([]string{}, c.visible(h.Catalog.Names())...), nil
+		return append([]string{}, c.Visible(h.Catalog.Names())...), nil
 	}
 	key := listKey{status: slices.Contains(expand, "status"), info: slices.Contains(expand, "info")}
-	if !c.unlimited() {
-		key.user = c.user
+	if !c.Unlimited() {
+		key.user = c.User
 	}
 	building := context.WithoutCancel(ctx) // other clients get the response as well
 	return s.shares.get(ctx, r, key, func() ([]byte, error) {
-		return s.expanded(building, h, c.visible(h.Catalog.Names()), key.status, key.info)
+		return s.expanded(building, h, c.Visible(h.Catalog.Names()), key.status, key.info)
 	})
 }
 
@@ -81,7 +82,7 @@ func (s *Server) expanded(ctx context.Context, h *Herder, names []string, withSt
 		}
 		if withStatus {
 			out.WriteString(`"status":`)
-			if err := appendTo(out, callerOf(ctx).status(st)); err != nil {
+			if err := appendTo(out, access.CallerOf(ctx).Status(st)); err != nil {
 				return nil, err
 			}
 		}

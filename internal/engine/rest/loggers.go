@@ -13,21 +13,23 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
+	"github.com/connectd/connectd/internal/logging"
 )
 
 // loggers returns the names of all loggers.
 func (s *Server) loggers(h *Herder) []string {
 	if h == nil {
-		return s.o.Levels.names(nil)
+		return s.o.Levels.Names(nil)
 	}
-	return s.o.Levels.names(h.Catalog.Names())
+	return s.o.Levels.Names(h.Catalog.Names())
 }
 
 // listLevels returns all loggers with their levels.
 func (s *Server) listLevels(_ context.Context, h *Herder, _ *http.Request) (any, error) {
-	out := map[string]levelBody{}
+	out := map[string]logging.LoggerLevel{}
 	for _, name := range s.loggers(h) {
-		out[name] = s.o.Levels.body(name)
+		out[name] = s.o.Levels.Logger(name)
 	}
 	return out, nil
 }
@@ -35,10 +37,10 @@ func (s *Server) listLevels(_ context.Context, h *Herder, _ *http.Request) (any,
 func (s *Server) getLevel(_ context.Context, h *Herder, r *http.Request) (any, error) {
 	name := r.PathValue("logger")
 	if slices.Contains(s.loggers(h), name) {
-		return s.o.Levels.body(name), nil
+		return s.o.Levels.Logger(name), nil
 	}
 	if own := s.equivalents(h, name); len(own) > 0 {
-		return s.o.Levels.body(own[0]), nil
+		return s.o.Levels.Logger(own[0]), nil
 	}
 	return nil, &problem.Error{Status: http.StatusNotFound, Message: "Logger " + name + " not found."}
 }
@@ -56,16 +58,16 @@ func (s *Server) setLevel(ctx context.Context, h *Herder, r *http.Request) (any,
 	if body.Level == nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Desired 'level' parameter was not specified in request."}
 	}
-	level, ok := levelNames[strings.ToUpper(*body.Level)]
+	level, ok := logging.ParseLevel(*body.Level)
 	if !ok {
 		return nil, &problem.Error{Status: http.StatusNotFound, Message: "invalid log level '" + *body.Level + "'."}
 	}
 	name, all := r.PathValue("logger"), s.loggers(h)
-	callerOf(ctx).newLevel = levelName(level)
-	changed := s.o.Levels.change(name, level, all)
+	access.CallerOf(ctx).NewLevel = logging.LevelName(level)
+	changed := s.o.Levels.Change(name, level, all)
 	if len(changed) == 0 {
 		for _, own := range s.equivalents(h, name) {
-			changed = append(changed, s.o.Levels.change(own, level, all)...)
+			changed = append(changed, s.o.Levels.Change(own, level, all)...)
 		}
 		slices.Sort(changed)
 	}
@@ -97,40 +99,12 @@ func (s *Server) setLevelElsewhere(ctx context.Context, h *Herder, logger string
 	return nil
 }
 
-// javaPackages are the packages of Kafka and Kafka Connect that components correspond to.
-var javaPackages = []struct{ name, component string }{
-	{"org.apache.kafka.connect.runtime", "runtime"}, {"org.apache.kafka.connect.runtime.rest", "rest"},
-	{"org.apache.kafka.connect.runtime.distributed", "worker"}, {"org.apache.kafka.connect.runtime.standalone", "worker"},
-	{"org.apache.kafka.connect.storage", "worker"}, {"org.apache.kafka.connect.util", "worker"},
-	{"org.apache.kafka.connect.transforms", "runtime"}, {"org.apache.kafka.connect.json", "runtime"}, {"org.apache.kafka.connect.converters", "runtime"},
-	{"org.eclipse.jetty", "rest"}, {"org.glassfish.jersey", "rest"}, {"kafka", "broker"}, {"org.apache.kafka.server", "broker"},
-}
-
-// componentsOf returns the components whose package a Java name contains, or else the one with the innermost package
-// that contains the name.
-func componentsOf(name string) []string {
-	var inside []string
-	outer, component := "", ""
-	for _, p := range javaPackages {
-		if within(p.name, name) && !slices.Contains(inside, p.component) {
-			inside = append(inside, p.component)
-		}
-		if within(name, p.name) && len(p.name) > len(outer) {
-			outer, component = p.name, p.component
-		}
-	}
-	if len(inside) == 0 && component != "" {
-		return []string{component}
-	}
-	return inside
-}
-
 // equivalents returns the loggers that a package or class of Java stands for, so that scripts for Kafka Connect keep
 // their effect: the components of that package, and the connectors with a class in that package or below, or in the
 // same package as that class.
 func (s *Server) equivalents(h *Herder, name string) []string {
 	known := s.loggers(h)
-	out := slices.DeleteFunc(componentsOf(name), func(c string) bool { return !slices.Contains(known, c) })
+	out := slices.DeleteFunc(logging.ComponentsOf(name), func(c string) bool { return !slices.Contains(known, c) })
 	if h == nil {
 		return out
 	}
@@ -141,8 +115,8 @@ func (s *Server) equivalents(h *Herder, name string) []string {
 		}
 		class := s.classOf(info.Config["connector.class"])
 		pkg := class[:max(0, strings.LastIndexByte(class, '.'))]
-		if within(class, name) || pkg != "" && within(name, pkg) {
-			out = append(out, connectorLogger+"."+connector)
+		if logging.Within(class, name) || pkg != "" && logging.Within(name, pkg) {
+			out = append(out, logging.ConnectorLogger(connector))
 		}
 	}
 	return out
@@ -158,6 +132,3 @@ func (s *Server) classOf(name string) string {
 	}
 	return name
 }
-
-// within reports whether a package or class is in a package, or the same.
-func within(name, pkg string) bool { return name == pkg || strings.HasPrefix(name, pkg+".") }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -38,9 +39,9 @@ func TestLevels(t *testing.T) {
 func TestLevelsOfComponentsAndConnectors(t *testing.T) {
 	s := server(&herder{}) // with the connectors a and b
 	var out bytes.Buffer
-	log := slog.New(s.o.Levels.Handler(slog.NewJSONHandler(&out, &slog.HandlerOptions{Level: Everything})))
-	broker := log.With(ComponentKey, "broker")
-	task := log.With(ComponentKey, "worker").With("connector", "a").With(ComponentKey, "runtime")
+	log := slog.New(s.o.Levels.Handler(slog.NewJSONHandler(&out, &slog.HandlerOptions{Level: logging.Everything})))
+	broker := log.With(logging.ComponentKey, "broker")
+	task := log.With(logging.ComponentKey, "worker").With("connector", "a").With(logging.ComponentKey, "runtime")
 	type set struct{ logger, level, changed string }
 	cases := []struct {
 		name string
@@ -93,7 +94,7 @@ func TestLevelsOfJavaPackages(t *testing.T) {
 	s.o.Plugins.Sources = []connect.SourcePlugin{{PluginInfo: connect.PluginInfo{Class: "io.debezium.connector.postgresql.PostgresConnector"}}}
 	log := slog.New(s.o.Levels.Handler(slog.DiscardHandler))
 	for _, component := range []string{"broker", "rest", "runtime", "worker"} {
-		log.With(ComponentKey, component)
+		log.With(logging.ComponentKey, component)
 	}
 	for logger, want := range map[string]string{
 		"io.debezium": `["connector.a"]`,
@@ -118,9 +119,9 @@ func TestLevelsOfJavaPackages(t *testing.T) {
 
 func TestLoggersAreListed(t *testing.T) {
 	s := server(&herder{})
-	s.o.Levels.Handler(slog.DiscardHandler).WithAttrs([]slog.Attr{slog.String(ComponentKey, "broker")})
+	s.o.Levels.Handler(slog.DiscardHandler).WithAttrs([]slog.Attr{slog.String(logging.ComponentKey, "broker")})
 	ask(s, "PUT", "/admin/loggers/connector.a", `{"level":"DEBUG"}`)
-	var list map[string]levelBody
+	var list map[string]logging.LoggerLevel
 	testkit.Must(t, json.Unmarshal(ask(s, "GET", "/admin/loggers", "").Body.Bytes(), &list))
 	if got := slices.Sorted(maps.Keys(list)); !slices.Equal(got, []string{"broker", "connector", "connector.a", "connector.b", "root"}) {
 		t.Errorf("loggers %v", got)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -23,17 +24,17 @@ func (s *Server) getOverview(ctx context.Context, h *Herder, r *http.Request) (a
 	if err != nil {
 		return nil, err
 	}
-	c, key := callerOf(ctx), overviewKey{since: since}
-	if !c.unlimited() {
-		key.user = c.user
+	c, key := access.CallerOf(ctx), overviewKey{since: since}
+	if !c.Unlimited() {
+		key.user = c.User
 	}
 	building := context.WithoutCancel(ctx)
 	return s.shares.get(ctx, r, key, func() ([]byte, error) {
 		out := s.overview(building, h, since)
-		if !c.unlimited() {
-			out.Connectors = slices.DeleteFunc(out.Connectors, func(s status.Summary) bool { return !c.roles.allow(c.user, read, s.Name) })
+		if !c.Unlimited() {
+			out.Connectors = slices.DeleteFunc(out.Connectors, func(s status.Summary) bool { return !c.Allows(access.Read, s.Name) })
 			for i := range out.Connectors {
-				out.Connectors[i] = c.summary(h, out.Connectors[i])
+				out.Connectors[i] = c.Summary(out.Connectors[i], h.Statuses.Status)
 			}
 		}
 		return encode(out)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
 )
@@ -32,7 +33,7 @@ func (s *Server) getStatus(ctx context.Context, h *Herder, r *http.Request) (any
 		addReports(h, st.Name, st.Tasks, all)
 		addConnectorWarnings(&st, all)
 	}
-	return callerOf(ctx).status(st), nil
+	return access.CallerOf(ctx).Status(st), nil
 }
 
 // involved returns the other workers that have the instance, tasks or standby copies of a connector.
@@ -65,7 +66,7 @@ func (s *Server) getTaskStatus(ctx context.Context, h *Herder, r *http.Request) 
 	if peers := owners(h, one); len(h.Worker.Peers()) > 0 {
 		addReports(h, name, one, gather[reports](ctx, s, h, peers, "reports?connector="+url.QueryEscape(name)))
 	}
-	return callerOf(ctx).taskStatus(name, one[0]), nil
+	return access.CallerOf(ctx).TaskStatus(name, one[0]), nil
 }
 
 // addReports completes the status of tasks with the reports of other workers. A task whose worker has not answered has a

@@ -15,6 +15,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -175,7 +176,7 @@ func TestStateOfAllWorkers(t *testing.T) {
 // TestLoggersOfAllWorkers changes a level on this worker only, and then on all.
 func TestLoggersOfAllWorkers(t *testing.T) {
 	g, m := startGroup(t, 2)
-	level := func(i int) string { return get[levelBody](t, m[i].url+"/admin/loggers/root").Level }
+	level := func(i int) string { return get[logging.LoggerLevel](t, m[i].url+"/admin/loggers/root").Level }
 	set := func(query, to string) (int, string) {
 		resp, body := request(t, "PUT", m[0].url+"/admin/loggers/root"+query, `{"level":"`+to+`"}`)
 		return resp.StatusCode, body

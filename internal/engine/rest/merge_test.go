@@ -116,7 +116,7 @@ func TestInternalRequestsAreSigned(t *testing.T) {
 		t.Errorf("returns %d %s", resp.StatusCode, body)
 	}
 	m[0].keys = nil
-	if resp, body := request(t, "GET", m[0].url+"/connectd/internal/reports", "", signatureHeader, "x", algorithmHeader, "HmacSHA256"); resp.StatusCode != 503 {
+	if resp, body := request(t, "GET", m[0].url+"/connectd/internal/reports", "", "X-Connect-Authorization", "x", "X-Connect-Request-Signature-Algorithm", "HmacSHA256"); resp.StatusCode != 503 {
 		t.Errorf("without a key, it returns %d %s", resp.StatusCode, body)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -113,8 +114,8 @@ var operations = map[string]operation{
 	"GET /connector-plugins":                          {id: "listConnectorPlugins", summary: "List all connector plugins installed", query: map[string]any{"connectorsOnly": true}, response: []pluginEntry{}},
 	"GET /connector-plugins/{plugin}/config":          {id: "getConnectorConfigDef", summary: "Get the configuration definition for the specified pluginName", response: []validate.Definition{}},
 	"PUT /connector-plugins/{plugin}/config/validate": {id: "validateConfigs", summary: "Validate the provided configuration against the configuration definition for the specified pluginName", request: settings{}, response: validate.ConfigInfos{}},
-	"GET /admin/loggers":                              {id: "listLoggers", summary: "List the current loggers and their levels", response: map[string]levelBody{}},
-	"GET /admin/loggers/{logger}":                     {id: "getLogger", summary: "Get the log level for the specified logger", response: levelBody{}},
+	"GET /admin/loggers":                              {id: "listLoggers", summary: "List the current loggers and their levels", response: map[string]logging.LoggerLevel{}},
+	"GET /admin/loggers/{logger}":                     {id: "getLogger", summary: "Get the log level for the specified logger", response: logging.LoggerLevel{}},
 	"PUT /admin/loggers/{logger}":                     {id: "setLevel", summary: "Set the log level for the specified logger", query: map[string]any{"scope": "worker"}, request: setLevelRequest{}, response: []string{}, status: []int{200, 204}},
 	"GET /openapi.json":                               {id: "getOpenAPI", summary: "Get this description", response: object{}},
 	"GET /connectors/{name}/state":                    {id: "getStateStores", summary: "List the stateful transforms of a connector with the size of their state", response: stateStores{}},
@@ -141,7 +142,7 @@ var operations = map[string]operation{
 // schemaNames are the names of schemas that differ from those of the Go types: those of Kafka Connect.
 var schemaNames = map[string]string{
 	"Info": "ConnectorInfo", "Status": "ConnectorStateInfo", "ConnectorStatus": "ConnectorState", "TaskStatus": "TaskState", "TaskID": "ConnectorTaskId",
-	"TaskConfig": "TaskInfo", "Definition": "ConfigKeyInfo", "ConfigValue": "ConfigValueInfo", "pluginEntry": "PluginInfo", "levelBody": "LoggerLevel",
+	"TaskConfig": "TaskInfo", "Definition": "ConfigKeyInfo", "ConfigValue": "ConfigValueInfo", "pluginEntry": "PluginInfo",
 	"errorBody": "ErrorMessage", "workerInfo": "ServerInfo", "workerHealth": "WorkerStatus",
 }
 

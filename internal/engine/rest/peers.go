@@ -22,6 +22,7 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 )
 
 // Headers that are forwarded with requests, and returned with their responses. CORS headers and those of
@@ -132,9 +133,9 @@ func (s *Server) forward(ctx context.Context, h *Herder, r *http.Request, target
 	}
 	req.Header.Set("User-Agent", "connectd")
 	// Without passwords, the other worker would take the certificate of this one for that of the user.
-	if user := callerOf(ctx).user; s.o.Access == nil && (user != Anonymous || base.Scheme == "https") {
-		req.Header.Set(userHeader, user)
-		if err := s.signed.sign(h.Catalog, req, target, body); err != nil {
+	if user := access.CallerOf(ctx).User; s.o.Access == nil && (user != access.Anonymous || base.Scheme == "https") {
+		req.Header.Set(access.UserHeader, user)
+		if err := s.signed.Sign(h.Catalog, req, target, body); err != nil {
 			return nil, true, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/validate"
 )
 
@@ -36,7 +37,7 @@ func (s *Server) health(ctx context.Context, h *Herder, _ *http.Request) (any, e
 	if h == nil {
 		return &reply{status: http.StatusServiceUnavailable, body: body{"starting", "Worker is still starting up.", nil}}, nil
 	}
-	warnings := callerOf(ctx).visibleWarnings(s.o.Warnings.List())
+	warnings := access.CallerOf(ctx).VisibleWarnings(s.o.Warnings.List())
 	if err := h.Worker.Health(); err != nil {
 		// 500 and the first sentence are those of Kafka Connect 4.3.1 (RootResource, WorkerStatus).
 		message := "Worker was unable to handle this request and may be unable to handle other requests. " + err.Error()

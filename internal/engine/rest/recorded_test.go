@@ -23,12 +23,14 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/file"
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker"
 	"github.com/connectd/connectd/internal/format"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/test/differences"
 	"github.com/connectd/connectd/transforms"
@@ -86,7 +88,7 @@ type running struct {
 	targets  map[string]string // the last requested state of each connector
 }
 
-func startLive(t *testing.T) running {
+func startLive(t *testing.T, more ...connect.SourcePlugin) running {
 	t.Helper()
 	addr := brokertest.Start(t)
 	settings, errs := kafka.ParseSettings(map[string]string{"bootstrap.servers": addr})
@@ -96,7 +98,7 @@ func startLive(t *testing.T) running {
 	t.Cleanup(func() { testkit.Must(t, cluster.Close()) })
 	converters := format.Plugins()
 	plugins := &connect.Plugins{
-		Sources: []connect.SourcePlugin{file.SourcePlugin()}, Sinks: []connect.SinkPlugin{file.SinkPlugin()},
+		Sources: append(more, file.SourcePlugin()), Sinks: []connect.SinkPlugin{file.SinkPlugin()},
 		Predicates: transforms.Predicates(), Converters: converters,
 	}
 	all := connect.Plugins{Transforms: transforms.Plugins()}
@@ -109,7 +111,7 @@ func startLive(t *testing.T) running {
 	}
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
 	dir := t.TempDir()
-	w, err := worker.Start(testkit.Deadline(t), worker.Options{
+	o := worker.Options{
 		Group: group, ID: "127.0.0.1:18083", Plugins: plugins, Cluster: cluster, Clusters: &kafka.Clusters{},
 		Settings: plan.Worker{
 			Common: map[string]string{"bootstrap.servers": addr}, FlushInterval: 100 * time.Millisecond, Replication: 1,
@@ -117,10 +119,14 @@ func startLive(t *testing.T) running {
 		},
 		Config: topics.ConfigOptions{Options: topic("configs", 1), TransactionalID: "connect-cluster-" + group}, Offsets: topic("offsets", 25), Status: topic("status", 5),
 		StateDir: filepath.Join(dir, "state"), Providers: secrets.Providers{}, Tracking: true, TrackingReset: true, GracefulStop: 5 * time.Second, Log: log,
-	})
+	}
+	if len(more) > 0 { // the recordings of Kafka Connect have nothing that comes from metrics
+		o.Metrics = metrics.NewRegistry(nil)
+	}
+	w, err := worker.Start(testkit.Deadline(t), o)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, w.Stop(testkit.Deadline(t))) })
-	s := New(Options{Version: "4.3.1", Commit: "26b251a451ce941d", ClusterID: "0LXjmYRZTjW0MjwRKn3Wrw", Plugins: plugins, Levels: &Levels{}, Log: log})
+	s := New(Options{Version: "4.3.1", Commit: "26b251a451ce941d", ClusterID: "0LXjmYRZTjW0MjwRKn3Wrw", Plugins: plugins, Levels: &logging.Levels{}, Log: log})
 	s.SetHerder(HerderOf(w))
 	return running{serve(t, s), dir, w, map[string]string{}}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect/connecttest"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -74,7 +75,7 @@ func TestReferenceListsTheRoutes(t *testing.T) {
 
 // TestReferenceOfRights lists the requests that each right permits.
 func TestReferenceOfRights(t *testing.T) {
-	lines := map[right][]string{read: {"`GET /metrics`"}}
+	lines := map[access.Right][]string{access.Read: {"`GET /metrics`"}}
 	for pattern, methods := range server(nil).routes {
 		for method, a := range methods {
 			lines[a.need] = append(lines[a.need], "`"+method+" "+strings.NewReplacer("{$}", "", "...", "").Replace(pattern)+"`")
@@ -82,13 +83,13 @@ func TestReferenceOfRights(t *testing.T) {
 	}
 	var b strings.Builder
 	b.WriteString("| Right | Requests |\n|---|---|\n")
-	for _, need := range []right{anyone, read, records, operate, change} {
+	for _, need := range []access.Right{access.Anyone, access.Read, access.Records, access.Operate, access.Change} {
 		path := func(request string) string {
 			return strings.Trim(request[strings.IndexByte(request, ' '):]+request, "`")
 		}
 		slices.SortFunc(lines[need], func(x, y string) int { return strings.Compare(path(x), path(y)) })
 		name := "`" + need.String() + "`"
-		if need == anyone {
+		if need == access.Anyone {
 			name = "none"
 		}
 		fmt.Fprintf(&b, "| %s | %s |\n", name, strings.Join(lines[need], ", "))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/replay"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 )
 
 func getReplayed(ctx context.Context, h *Herder, r *http.Request) (any, error) {
@@ -22,10 +23,10 @@ func postReplay(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + ` (the form is {"records": ["partition:offset"]} or {"all": true})`}
 	}
 	if q.To != "" {
-		if err := callerOf(ctx).checkTopic(h, change, q.To); err != nil {
+		if err := access.CallerOf(ctx).CheckTopic(h.usage(), access.Change, q.To); err != nil {
 			return nil, err
 		}
 	}
-	q.Readable = callerOf(ctx).topics(h, records)
+	q.Readable = access.CallerOf(ctx).Topics(h.usage(), access.Records)
 	return h.Replays.Replay(ctx, r.PathValue("name"), q)
 }

@@ -5,18 +5,23 @@ package rest
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"log/slog"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/live"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -70,10 +75,10 @@ func (*tenants) Validate(context.Context, string, map[string]string) (*validate.
 // protected returns a server with someRoles that accepts every user with the password "pw-marker", and its log.
 func protected(t *testing.T) (*Server, *bytes.Buffer) {
 	t.Helper()
-	roles, err := ParseRoles(someRoles)
+	roles, err := access.ParseRoles(someRoles)
 	testkit.Must(t, err)
 	var log bytes.Buffer
-	s := New(Options{Plugins: &connect.Plugins{}, Levels: &Levels{}, Roles: roles, Log: slog.New(slog.NewTextHandler(&log, nil)),
+	s := New(Options{Plugins: &connect.Plugins{}, Levels: &logging.Levels{}, Roles: roles, Log: slog.New(slog.NewTextHandler(&log, nil)),
 		Access: func(_, password string) bool { return password == "pw-marker" }})
 	s.SetHerder(partsOf(&tenants{}))
 	return s, &log
@@ -177,34 +182,30 @@ func TestAuditLog(t *testing.T) {
 	}
 }
 
-func TestInvalidRoles(t *testing.T) {
-	for text, want := range map[string]string{
-		"a read *\nb reed *": `line 2: unknown right "reed": did you mean read?`,
-		"a all *":            `unknown right "all": must be one of change, operate, read, records`,
-		"a read":             "line 1 has 2 fields",
-		"my name read *":     "names with spaces need double quotes",
-		`"my name read *`:    "line 1: a double quote is not closed",
-		"# nobody\n\n":       "has no lines",
-	} {
-		if _, err := ParseRoles(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: error %v, want %s", text, err, want)
-		}
-	}
-	roles, err := ParseRoles(someRoles)
+// TestForwardedUsers checks that the leader sees the user of the client certificate, not of the worker that forwards.
+func TestForwardedUsers(t *testing.T) {
+	g, m := startGroup(t, 2)
+	g.elect(m[1].url, "")
+	roles, err := access.ParseRoles("CN=alice change *\nCN=bob change dev-*\n")
 	testkit.Must(t, err)
-	if !roles.allow("CN=ops,O=A B", operate, "my connector") || roles.allow("CN=ops,O=A B", operate, "my") {
-		t.Error("quoted names are not read")
+	for _, member := range m {
+		member.keys = [][]byte{[]byte("k")}
+		member.server.o.Roles = roles
 	}
-}
-
-func TestPatterns(t *testing.T) {
-	names := []string{"", "a", "ab", "aba", "abba", "b", "a*"}
-	for pattern, want := range map[string]string{
-		"*": " a ab aba abba b a*", "a": "a", "a*": "a ab aba abba a*", "*a": "a aba abba", "a*a": "aba abba", "a*b*b*": "abba", "*b*": "ab aba abba b", "": "",
-	} {
-		got := strings.Join(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !matches(pattern, name) }), " ")
-		if got != want {
-			t.Errorf("%q matches %q, want %q", pattern, got, want)
+	for user, want := range map[string]int{"alice": 201, "bob": 403, "ANONYMOUS": 403} {
+		r := httptest.NewRequest("POST", "/connectors", strings.NewReader(`{"name":"a","config":{}}`))
+		r.Host = "localhost"
+		subject, err := asn1.Marshal(pkix.Name{CommonName: user}.ToRDNSequence())
+		testkit.Must(t, err)
+		certificate := &x509.Certificate{RawSubject: subject}
+		r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{certificate}, VerifiedChains: [][]*x509.Certificate{{certificate}}}
+		w := httptest.NewRecorder()
+		if (endpoint{s: m[0].server}).ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s gets %d %s, want %d", user, w.Code, w.Body, want)
 		}
+	}
+	resp, body := request(t, "DELETE", m[1].url+"/connectors/a", "", access.UserHeader, "CN=alice")
+	if resp.StatusCode != 400 || len(m[1].asked) != 1 {
+		t.Errorf("a user without a signature gets %d %s; asked for %q", resp.StatusCode, body, m[1].asked)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/ui"
 )
 
@@ -21,7 +22,7 @@ type handler func(ctx context.Context, h *Herder, r *http.Request) (any, error)
 
 // action is a handler, the right that its callers need, and the worker of the group on which it runs.
 type action struct {
-	need right
+	need access.Right
 	by   handledBy
 	do   handler
 }
@@ -38,42 +39,42 @@ type reply struct {
 // route sets up the routes. This is the whole API. docs/reference/security.md describes the rights.
 func (s *Server) route() {
 	s.routes = map[string]map[string]action{
-		"/{$}":                                        {"GET": {anyone, anyWorker, s.root}},
-		"/health":                                     {"GET": {anyone, anyWorker, s.health}},
-		"/connectors":                                 {"GET": {read, anyWorker, s.listConnectors}, "POST": {change, leader, createConnector}},
-		"/connectors/{name}":                          {"GET": {read, anyWorker, getConnector}, "DELETE": {change, leader, deleteConnector}},
-		"/connectors/{name}/config":                   {"GET": {read, anyWorker, getConfig}, "PUT": {change, leader, putConfig}, "PATCH": {change, leader, patchConfig}},
-		"/connectors/{name}/status":                   {"GET": {read, anyWorker, s.getStatus}},
-		"/connectors/{name}/restart":                  {"POST": {operate, leader, restartConnector}},
-		"/connectors/{name}/pause":                    {"PUT": {operate, leader, setTarget("PAUSED", http.StatusAccepted)}},
-		"/connectors/{name}/resume":                   {"PUT": {operate, leader, setTarget("STARTED", http.StatusAccepted)}},
-		"/connectors/{name}/stop":                     {"PUT": {operate, leader, setTarget("STOPPED", http.StatusNoContent)}},
-		"/connectors/{name}/tasks":                    {"GET": {read, anyWorker, getTasks}},
-		"/connectors/{name}/tasks/{task}/status":      {"GET": {read, anyWorker, s.getTaskStatus}},
-		"/connectors/{name}/tasks/{task}/restart":     {"POST": {operate, taskOwner, restartTask}},
-		"/connectors/{name}/topics":                   {"GET": {read, anyWorker, getTopics}},
-		"/connectors/{name}/topics/reset":             {"PUT": {change, anyWorker, resetTopics}},
-		"/connectors/{name}/offsets":                  {"GET": {read, anyWorker, getOffsets}, "PATCH": {change, leader, alterOffsets}, "DELETE": {change, leader, resetOffsets}},
-		"/connectors/{name}/signals":                  {"POST": {operate, anyWorker, s.postSignal}},
-		"/connectors/{name}/state":                    {"GET": {read, anyWorker, s.getStateStores}, "DELETE": {change, leader, resetState}},
-		"/connectors/{name}/state/{step}":             {"GET": {records, anyWorker, s.getState}, "DELETE": {change, leader, resetState}},
-		"/connectors/{name}/state/{step}/{key...}":    {"GET": {records, anyWorker, s.getState}},
-		"/connector-plugins":                          {"GET": {anyone, anyWorker, s.listPlugins}},
-		"/connector-plugins/{plugin}/config":          {"GET": {anyone, anyWorker, s.pluginConfig}},
-		"/connector-plugins/{plugin}/config/validate": {"PUT": {change, anyWorker, validateConfig}},
-		"/admin/loggers":                              {"GET": {read, anyWorker, s.listLevels}},
-		"/admin/loggers/{logger}":                     {"GET": {read, anyWorker, s.getLevel}, "PUT": {operate, anyWorker, s.setLevel}},
-		"/openapi.json":                               {"GET": {anyone, anyWorker, getOpenAPI}},
-		"/connectd/v1/connectors":                     {"GET": {read, anyWorker, s.getOverview}},
-		"/connectd/v1/connectors/{name}/pipeline":     {"GET": {read, anyWorker, s.getPipeline}},
-		"/connectd/v1/connectors/{name}/replay":       {"GET": {read, anyWorker, getReplayed}, "POST": {change, leader, postReplay}},
-		"/connectd/v1/connectors/{name}/tap":          {"GET": {records, anyWorker, s.tap}},
-		"/connectd/v1/leftovers":                      {"GET": {read, anyWorker, getLeftovers}},
-		"/connectd/v1/leftovers/{name}":               {"GET": {read, anyWorker, getLeftovers}, "DELETE": {change, leader, dismissLeftovers}},
-		"/connectd/v1/leftovers/{name}/drop":          {"POST": {change, leader, dropLeftovers}},
-		"/connectd/v1/topics/{topic}":                 {"DELETE": {change, anyWorker, deleteTopic}},
-		"/connectd/v1/topics":                         {"GET": {read, anyWorker, getAllTopics}},
-		"/connectd/v1/topics/{topic}/records":         {"GET": {records, anyWorker, getRecords}, "POST": {change, anyWorker, postRecords}},
+		"/{$}":                                        {"GET": {access.Anyone, anyWorker, s.root}},
+		"/health":                                     {"GET": {access.Anyone, anyWorker, s.health}},
+		"/connectors":                                 {"GET": {access.Read, anyWorker, s.listConnectors}, "POST": {access.Change, leader, createConnector}},
+		"/connectors/{name}":                          {"GET": {access.Read, anyWorker, getConnector}, "DELETE": {access.Change, leader, deleteConnector}},
+		"/connectors/{name}/config":                   {"GET": {access.Read, anyWorker, getConfig}, "PUT": {access.Change, leader, putConfig}, "PATCH": {access.Change, leader, patchConfig}},
+		"/connectors/{name}/status":                   {"GET": {access.Read, anyWorker, s.getStatus}},
+		"/connectors/{name}/restart":                  {"POST": {access.Operate, leader, restartConnector}},
+		"/connectors/{name}/pause":                    {"PUT": {access.Operate, leader, setTarget("PAUSED", http.StatusAccepted)}},
+		"/connectors/{name}/resume":                   {"PUT": {access.Operate, leader, setTarget("STARTED", http.StatusAccepted)}},
+		"/connectors/{name}/stop":                     {"PUT": {access.Operate, leader, setTarget("STOPPED", http.StatusNoContent)}},
+		"/connectors/{name}/tasks":                    {"GET": {access.Read, anyWorker, getTasks}},
+		"/connectors/{name}/tasks/{task}/status":      {"GET": {access.Read, anyWorker, s.getTaskStatus}},
+		"/connectors/{name}/tasks/{task}/restart":     {"POST": {access.Operate, taskOwner, restartTask}},
+		"/connectors/{name}/topics":                   {"GET": {access.Read, anyWorker, getTopics}},
+		"/connectors/{name}/topics/reset":             {"PUT": {access.Change, anyWorker, resetTopics}},
+		"/connectors/{name}/offsets":                  {"GET": {access.Read, anyWorker, getOffsets}, "PATCH": {access.Change, leader, alterOffsets}, "DELETE": {access.Change, leader, resetOffsets}},
+		"/connectors/{name}/signals":                  {"POST": {access.Operate, anyWorker, s.postSignal}},
+		"/connectors/{name}/state":                    {"GET": {access.Read, anyWorker, s.getStateStores}, "DELETE": {access.Change, leader, resetState}},
+		"/connectors/{name}/state/{step}":             {"GET": {access.Records, anyWorker, s.getState}, "DELETE": {access.Change, leader, resetState}},
+		"/connectors/{name}/state/{step}/{key...}":    {"GET": {access.Records, anyWorker, s.getState}},
+		"/connector-plugins":                          {"GET": {access.Anyone, anyWorker, s.listPlugins}},
+		"/connector-plugins/{plugin}/config":          {"GET": {access.Anyone, anyWorker, s.pluginConfig}},
+		"/connector-plugins/{plugin}/config/validate": {"PUT": {access.Change, anyWorker, validateConfig}},
+		"/admin/loggers":                              {"GET": {access.Read, anyWorker, s.listLevels}},
+		"/admin/loggers/{logger}":                     {"GET": {access.Read, anyWorker, s.getLevel}, "PUT": {access.Operate, anyWorker, s.setLevel}},
+		"/openapi.json":                               {"GET": {access.Anyone, anyWorker, getOpenAPI}},
+		"/connectd/v1/connectors":                     {"GET": {access.Read, anyWorker, s.getOverview}},
+		"/connectd/v1/connectors/{name}/pipeline":     {"GET": {access.Read, anyWorker, s.getPipeline}},
+		"/connectd/v1/connectors/{name}/replay":       {"GET": {access.Read, anyWorker, getReplayed}, "POST": {access.Change, leader, postReplay}},
+		"/connectd/v1/connectors/{name}/tap":          {"GET": {access.Records, anyWorker, s.tap}},
+		"/connectd/v1/leftovers":                      {"GET": {access.Read, anyWorker, getLeftovers}},
+		"/connectd/v1/leftovers/{name}":               {"GET": {access.Read, anyWorker, getLeftovers}, "DELETE": {access.Change, leader, dismissLeftovers}},
+		"/connectd/v1/leftovers/{name}/drop":          {"POST": {access.Change, leader, dropLeftovers}},
+		"/connectd/v1/topics/{topic}":                 {"DELETE": {access.Change, anyWorker, deleteTopic}},
+		"/connectd/v1/topics":                         {"GET": {access.Read, anyWorker, getAllTopics}},
+		"/connectd/v1/topics/{topic}/records":         {"GET": {access.Records, anyWorker, getRecords}, "POST": {access.Change, anyWorker, postRecords}},
 	}
 	s.mux = http.NewServeMux()
 	for pattern, methods := range s.routes {
@@ -90,7 +91,7 @@ func (s *Server) route() {
 }
 
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
-	if err := authorize(r.Context(), r, "/metrics", read); err != nil {
+	if err := access.Authorize(r.Context(), r, "/metrics", access.Read); err != nil {
 		answer(w, nil, err)
 		return
 	}
@@ -123,7 +124,7 @@ func (s *Server) dispatch(pattern string, methods map[string]action) http.Handle
 			answer(w, nil, frameworkError(http.StatusMethodNotAllowed))
 			return
 		}
-		if err := cmp.Or(authorize(r.Context(), r, pattern, to.need), contentTypes(r, pattern), repeatedParameter(r)); err != nil {
+		if err := cmp.Or(access.Authorize(r.Context(), r, pattern, to.need), contentTypes(r, pattern), repeatedParameter(r)); err != nil {
 			answer(w, nil, err)
 			return
 		}

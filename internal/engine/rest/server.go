@@ -19,6 +19,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/ui"
 )
 
@@ -31,14 +33,14 @@ type Options struct {
 	Metrics http.Handler
 	// Warnings are about the worker itself; GET /health returns them.
 	Warnings    *connect.Warnings
-	Levels      *Levels
-	CrossOrigin CrossOrigin
+	Levels      *logging.Levels
+	CrossOrigin access.CrossOrigin
 	// Headers are added to every response; see ParseHeaders.
 	Headers []HeaderRule
 	// Access checks user and password of each request; nil for none.
 	Access func(user, password string) bool
 	// Roles limit what users can do; nil for no limits.
-	Roles *Roles
+	Roles *access.Roles
 	// Peers are the TLS settings for requests to other workers of the group whose listeners use TLS.
 	Peers *tls.Config
 	// SignatureAlgorithm signs requests to other workers; SignatureAlgorithms are accepted in theirs. The default is
@@ -75,11 +77,11 @@ type Server struct {
 	routes    map[string]map[string]action
 	mux       *http.ServeMux
 	page      http.Handler
-	audit     auditLog
+	audit     *access.AuditLog
 	shares    shares
 	infos     infos
 	peers     *peers
-	signed    *signatures
+	signed    *access.Signatures
 	process   string
 
 	herder  *Herder       // set before ready is closed, then immutable
@@ -96,9 +98,9 @@ func New(o Options) *Server {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	audit := o.Log.With(ComponentKey, auditComponent)
-	o.Log = o.Log.With(ComponentKey, "rest")
-	s := &Server{process: rand.Text(), o: o, audit: auditLog{to: audit, logged: map[string]time.Time{}}, peers: newPeers(o.Peers), signed: newSignatures(o), ready: make(chan struct{}), closing: make(chan struct{})}
+	audit := access.NewAuditLog(o.Log)
+	o.Log = o.Log.With(logging.ComponentKey, "rest")
+	s := &Server{process: rand.Text(), o: o, audit: audit, peers: newPeers(o.Peers), signed: access.NewSignatures(o.SignatureAlgorithm, o.SignatureAlgorithms), ready: make(chan struct{}), closing: make(chan struct{})}
 	s.clusterID.Store(&o.ClusterID)
 	s.route()
 	return s
@@ -142,7 +144,7 @@ func (s *Server) Serve(l net.Listener) error { return s.ServePart(l, Whole) }
 // several listeners. On a loopback listener it rejects requests with a foreign Host or Origin
 // header, which protects against DNS rebinding and cross-site requests.
 func (s *Server) ServePart(l net.Listener, part Part) error {
-	handler := endpoint{s: s, part: part, local: onLoopback(l)}
+	handler := endpoint{s: s, part: part, local: access.OnLoopback(l)}
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout + 10*time.Second,
 		IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
@@ -200,13 +202,13 @@ func (f endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for i := range s.o.Headers {
 		s.o.Headers[i].apply(w.Header(), time.Now())
 	}
-	if f.local && !localHost(r, s.o.CrossOrigin.allows) {
-		s.audit.log(callerOf(r.Context()), r, errNotLocal.Status)
-		answer(w, nil, errNotLocal)
+	if f.local && !s.o.CrossOrigin.LocalHost(r) {
+		s.audit.Log(access.CallerOf(r.Context()), r, access.ErrNotLocal.Status)
+		answer(w, nil, access.ErrNotLocal)
 		return
 	}
 	if f.part != Admin {
-		s.o.CrossOrigin.apply(w.Header(), r)
+		s.o.CrossOrigin.Apply(w.Header(), r)
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	if f.part != Admin && ui.Serves(r) {

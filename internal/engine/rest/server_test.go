@@ -22,6 +22,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 	connectjson "github.com/connectd/connectd/internal/format/json"
+	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -157,7 +158,7 @@ func (h *herder) Signal(_ context.Context, name string, s connect.Signal) error 
 }
 
 func server(h whole) *Server {
-	s := New(Options{Version: "1", Commit: "2", ClusterID: "3", Plugins: &connect.Plugins{}, Levels: &Levels{},
+	s := New(Options{Version: "1", Commit: "2", ClusterID: "3", Plugins: &connect.Plugins{}, Levels: &logging.Levels{},
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "metric 1\n") })})
 	if h != nil {
 		s.SetHerder(partsOf(h))

@@ -16,6 +16,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 )
 
@@ -33,9 +34,7 @@ func (s *Server) postSignal(ctx context.Context, h *Herder, r *http.Request) (an
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: err.Error()}
 	}
 	if hasFilter(dataText(q.Data)) {
-		c := callerOf(ctx)
-		c.need = change
-		if err := c.check(change, r.PathValue("name")); err != nil {
+		if err := access.CallerOf(ctx).Require(access.Change, r.PathValue("name")); err != nil {
 			return nil, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topicadmin"
 )
@@ -52,7 +53,7 @@ func number(r *http.Request, name string, otherwise int64) (int64, error) {
 
 func getAllTopics(ctx context.Context, h *Herder, _ *http.Request) (any, error) {
 	out, err := h.Topics.AllTopics(ctx)
-	visible := callerOf(ctx).topics(h, read)
+	visible := access.CallerOf(ctx).Topics(h.usage(), access.Read)
 	return slices.DeleteFunc(out, func(t topicadmin.TopicInfo) bool { return !visible(t.Name) }), err
 }
 
@@ -79,7 +80,7 @@ func getRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	if q.Time < 0 || q.Time != 0 && q.From != nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter time must be milliseconds since the epoch, and cannot be combined with from"}
 	}
-	if q.DeadLettersOf, err = callerOf(ctx).checkRecords(h, r.PathValue("topic")); err != nil {
+	if q.DeadLettersOf, err = access.CallerOf(ctx).CheckRecords(h.usage(), r.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	return h.Topics.Records(ctx, r.PathValue("topic"), q)
@@ -91,14 +92,14 @@ func postRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 	if err := decodeObject(r.Body, &body); err != nil {
 		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + " (the form is {\"records\": [{\"key\": …, \"value\": …}]})"}
 	}
-	if err := callerOf(ctx).checkTopic(h, change, r.PathValue("topic")); err != nil {
+	if err := access.CallerOf(ctx).CheckTopic(h.usage(), access.Change, r.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	return &reply{status: http.StatusNoContent}, h.Topics.Write(ctx, r.PathValue("topic"), body)
 }
 
 func deleteTopic(ctx context.Context, h *Herder, r *http.Request) (any, error) {
-	if err := callerOf(ctx).check(change, allConnectors); err != nil { // only topics without a connector can be deleted
+	if err := access.CallerOf(ctx).Check(access.Change, access.AllConnectors); err != nil { // only topics without a connector can be deleted
 		return nil, err
 	}
 	if err := h.Catalog.Sync(ctx); err != nil { // the leader may just have created or deleted a connector

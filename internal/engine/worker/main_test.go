@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -22,8 +21,6 @@ import (
 	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/engine/state"
-	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/kafka"
@@ -44,8 +41,6 @@ type world struct {
 	run   func(ctx context.Context, task string) error
 	// silent tasks do not call OnRunning.
 	silent bool
-	// states is the state of the tasks, by task and key; nil if it is not open.
-	states map[string]string
 	// signals are the signals that tasks have received, signalled is the result that they return.
 	signals   []string
 	signalled error
@@ -171,34 +166,6 @@ func (t *fakeTask) Run(ctx context.Context) error {
 		return run(ctx, t.name)
 	}
 	<-ctx.Done()
-	return nil
-}
-
-func (t *fakeTask) StateSteps() []string { return []string{"sum", "total"} }
-
-// StateTables returns the task partition with the number of the task.
-func (t *fakeTask) StateTables() ([]taskstate.Table, error) {
-	t.w.mu.Lock()
-	defer t.w.mu.Unlock()
-	if t.w.states == nil {
-		return nil, taskstate.ErrClosed
-	}
-	return []taskstate.Table{{Stats: state.Stats{Step: "sum", Topic: "log", Partition: int32(t.o.Task), Entries: -1, StreamTime: 5}, Name: "total", Class: "a.b.Sum"}}, nil
-}
-
-func (t *fakeTask) ReadState(_ context.Context, q taskstate.Query, fn func(taskstate.Entry) bool) error {
-	t.w.mu.Lock()
-	defer t.w.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(t.w.states)) {
-		task, key, _ := strings.Cut(id, " ")
-		if task != t.name || q.Key != nil && *q.Key != key || string(q.After) >= key {
-			continue
-		}
-		e := connect.StateEntry{Key: connect.String(key), Members: []connect.MapEntry{connect.Member("value", connect.String(t.w.states[id]))}}
-		if !fn(taskstate.Entry{StateEntry: e, Cursor: []byte(key), Only: q.Key != nil}) {
-			break
-		}
-	}
 	return nil
 }
 

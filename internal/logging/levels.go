@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package rest
+// Package logging has the log levels of a process, which can be changed while it runs. There is a logger for each
+// component and for each connector, and /admin/loggers of the REST API lists and changes them.
+package logging
 
 import (
 	"context"
@@ -16,7 +18,7 @@ import (
 // Log attributes that determine the logger: the component, and the connector that a message is about.
 const (
 	ComponentKey = "component"
-	connectorKey = "connector"
+	ConnectorKey = "connector"
 )
 
 // Root logger and parent logger of all connectors. The logger of connector c is connector.c.
@@ -38,6 +40,18 @@ var levelNames = map[string]slog.Level{
 	"FATAL": slog.LevelError, "OFF": offLevel,
 }
 
+// Audit is the component of the audit log. Its level DEBUG adds the requests that only read.
+const Audit = "audit"
+
+// ConnectorLogger returns the name of a connector's logger.
+func ConnectorLogger(connector string) string { return connectorLogger + "." + connector }
+
+// ParseLevel returns the level with a name, ignoring case.
+func ParseLevel(name string) (level slog.Level, known bool) {
+	level, known = levelNames[strings.ToUpper(name)]
+	return level, known
+}
+
 // Levels are the log levels, which can be changed at run time. Components and connectors inherit the
 // level of root unless they have their own. The level of a connector takes precedence over that of a
 // component. The audit log inherits no level above INFO. Levels are safe for concurrent use; the zero value is ready to use.
@@ -55,7 +69,7 @@ type Levels struct {
 
 // Set sets the level of root by name, ignoring case. It returns false for an unknown level.
 func (l *Levels) Set(name string) bool {
-	level, ok := levelNames[strings.ToUpper(name)]
+	level, ok := ParseLevel(name)
 	if ok {
 		l.Root.Set(level)
 	}
@@ -63,7 +77,7 @@ func (l *Levels) Set(name string) bool {
 }
 
 // WithoutAudit switches the audit log off, for a worker that only shows an example.
-func (l *Levels) WithoutAudit() { l.change(auditComponent, offLevel, []string{auditComponent}) }
+func (l *Levels) WithoutAudit() { l.Change(Audit, offLevel, []string{Audit}) }
 
 // Handler returns a handler that passes messages to next according to their level. next must have the
 // level Everything. The attributes "component" and "connector" determine the logger.
@@ -79,14 +93,14 @@ func (l *Levels) owned() map[string]slog.Level {
 // of returns the level for a component and connector.
 func (l *Levels) of(component, connector string) slog.Level {
 	own := l.owned()
-	if _, set := own[component]; component == auditComponent && !set {
+	if _, set := own[component]; component == Audit && !set {
 		return min(l.Root.Level(), slog.LevelInfo)
 	}
 	if len(own) == 0 {
 		return l.Root.Level()
 	}
 	if connector != "" {
-		if level, ok := own[connectorLogger+"."+connector]; ok {
+		if level, ok := own[ConnectorLogger(connector)]; ok {
 			return level
 		}
 		if level, ok := own[connectorLogger]; ok {
@@ -116,8 +130,8 @@ func (l *Levels) know(name string) {
 	l.known[name] = true
 }
 
-// names returns the sorted names of all loggers: root, components that have logged, and connectors.
-func (l *Levels) names(connectors []string) []string {
+// Names returns the sorted names of all loggers: root, components that have logged, and connectors.
+func (l *Levels) Names(connectors []string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := maps.Clone(l.known)
@@ -129,14 +143,14 @@ func (l *Levels) names(connectors []string) []string {
 		all[connectorLogger] = true
 	}
 	for _, c := range connectors {
-		all[connectorLogger+"."+c] = true
+		all[ConnectorLogger(c)] = true
 	}
 	return slices.Sorted(maps.Keys(all))
 }
 
-// change sets the level of a logger and its descendants among names, and returns those changed. All
+// Change sets the level of a logger and its descendants among names, and returns those changed. All
 // loggers are descendants of root.
-func (l *Levels) change(logger string, level slog.Level, names []string) []string {
+func (l *Levels) Change(logger string, level slog.Level, names []string) []string {
 	changed := []string{}
 	for _, name := range names {
 		if logger == rootLogger || name == logger || strings.HasPrefix(name, logger+".") {
@@ -165,14 +179,15 @@ func (l *Levels) change(logger string, level slog.Level, names []string) []strin
 	return changed
 }
 
-// levelBody describes a logger in responses; last_modified is null if its level was never changed.
-type levelBody struct {
+// LoggerLevel describes a logger in responses; last_modified is null if its level was never changed.
+type LoggerLevel struct {
 	Level    string `json:"level"`
 	Modified *int64 `json:"last_modified"`
 }
 
-func (l *Levels) body(name string) levelBody {
-	body := levelBody{Level: levelName(l.level(name))}
+// Logger describes a logger.
+func (l *Levels) Logger(name string) LoggerLevel {
+	body := LoggerLevel{Level: LevelName(l.level(name))}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if at, ok := l.changed[name]; ok {
@@ -181,7 +196,8 @@ func (l *Levels) body(name string) levelBody {
 	return body
 }
 
-func levelName(level slog.Level) string {
+// LevelName returns the name of a level as Kafka Connect has it.
+func LevelName(level slog.Level) string {
 	switch {
 	case level <= traceLevel:
 		return "TRACE"
@@ -229,7 +245,7 @@ func (h *leveled) WithAttrs(attrs []slog.Attr) slog.Handler {
 			out.component = a.Value.String()
 			out.levels.know(out.component)
 			continue
-		case connectorKey:
+		case ConnectorKey:
 			out.connector = a.Value.String()
 		}
 		rest = append(rest, a)
@@ -246,3 +262,34 @@ func (h *leveled) WithGroup(name string) slog.Handler {
 	out.next = h.next.WithGroup(name)
 	return &out
 }
+
+// javaPackages are the packages of Kafka and Kafka Connect that components correspond to.
+var javaPackages = []struct{ name, component string }{
+	{"org.apache.kafka.connect.runtime", "runtime"}, {"org.apache.kafka.connect.runtime.rest", "rest"},
+	{"org.apache.kafka.connect.runtime.distributed", "worker"}, {"org.apache.kafka.connect.runtime.standalone", "worker"},
+	{"org.apache.kafka.connect.storage", "worker"}, {"org.apache.kafka.connect.util", "worker"},
+	{"org.apache.kafka.connect.transforms", "runtime"}, {"org.apache.kafka.connect.json", "runtime"}, {"org.apache.kafka.connect.converters", "runtime"},
+	{"org.eclipse.jetty", "rest"}, {"org.glassfish.jersey", "rest"}, {"kafka", "broker"}, {"org.apache.kafka.server", "broker"},
+}
+
+// ComponentsOf returns the components whose package a Java name contains, or else the one with the innermost package
+// that contains the name.
+func ComponentsOf(name string) []string {
+	var inside []string
+	outer, component := "", ""
+	for _, p := range javaPackages {
+		if Within(p.name, name) && !slices.Contains(inside, p.component) {
+			inside = append(inside, p.component)
+		}
+		if Within(name, p.name) && len(p.name) > len(outer) {
+			outer, component = p.name, p.component
+		}
+	}
+	if len(inside) == 0 && component != "" {
+		return []string{component}
+	}
+	return inside
+}
+
+// Within reports whether a package or class is in a package, or the same.
+func Within(name, pkg string) bool { return name == pkg || strings.HasPrefix(name, pkg+".") }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package rest
+package access
 
 import (
 	"fmt"
@@ -11,20 +11,21 @@ import (
 	"github.com/connectd/connectd/connect"
 )
 
-// right is what a user may do with a connector. Rights include others: the bits of change contain those of operate.
-type right uint
+// Right is what a user may do with a connector. Rights include others: the bits of change contain those of operate.
+type Right uint
 
+// The rights.
 const (
-	anyone  right = 0 // needs no right, only a valid user
-	read    right = 1 << 0
-	records       = read | 1<<1
-	operate       = read | 1<<2
-	change        = records | operate | 1<<3
+	Anyone  Right = 0 // needs no right, only a valid user
+	Read    Right = 1 << 0
+	Records       = Read | 1<<1
+	Operate       = Read | 1<<2
+	Change        = Records | Operate | 1<<3
 )
 
-var rights = map[string]right{"read": read, "records": records, "operate": operate, "change": change}
+var rights = map[string]Right{"read": Read, "records": Records, "operate": Operate, "change": Change}
 
-func (r right) String() string {
+func (r Right) String() string {
 	for name, value := range rights {
 		if value == r {
 			return name
@@ -33,8 +34,8 @@ func (r right) String() string {
 	return ""
 }
 
-// allConnectors is the pattern that matches every name.
-const allConnectors = "*"
+// AllConnectors is the pattern that matches every name.
+const AllConnectors = "*"
 
 // Roles are the rights of users. Nil permits everything.
 type Roles struct{ grants []grant }
@@ -42,7 +43,7 @@ type Roles struct{ grants []grant }
 // grant is one line of a file of roles.
 type grant struct {
 	user, connector string // patterns
-	right           right
+	right           Right
 }
 
 // ParseRoles parses a file of roles. Each line has a user, a right and a connector; see docs/reference/security.md.
@@ -98,19 +99,19 @@ func roleFields(line string) ([]string, error) {
 }
 
 // allow reports whether a user has a right for a connector; allConnectors stands for the worker as a whole.
-func (r *Roles) allow(user string, need right, connector string) bool {
+func (r *Roles) allow(user string, need Right, connector string) bool {
 	return r.some(user, need, func(pattern string) bool {
-		return pattern == allConnectors || connector != allConnectors && matches(pattern, connector)
+		return pattern == AllConnectors || connector != AllConnectors && matches(pattern, connector)
 	})
 }
 
 // allowSome reports whether a user has a right for any connectors.
-func (r *Roles) allowSome(user string, need right) bool {
+func (r *Roles) allowSome(user string, need Right) bool {
 	return r.some(user, need, func(string) bool { return true })
 }
 
-func (r *Roles) some(user string, need right, covers func(pattern string) bool) bool {
-	return r == nil || need == anyone || slices.ContainsFunc(r.grants, func(g grant) bool {
+func (r *Roles) some(user string, need Right, covers func(pattern string) bool) bool {
+	return r == nil || need == Anyone || slices.ContainsFunc(r.grants, func(g grant) bool {
 		return g.right&need == need && matches(g.user, user) && covers(g.connector)
 	})
 }

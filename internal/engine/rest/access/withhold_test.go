@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package rest
+package access
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestReasonsInWarningsOfAConnectorAreWithheld(t *testing.T) {
 	roles, err := ParseRoles("ann read *\n")
 	testkit.Must(t, err)
 	st := status.Status{Name: "c", Connector: status.ConnectorStatus{Warnings: []connect.Warning{{Message: "It had failed: put: duplicate key 7"}}}}
-	got := (&caller{user: "ann", roles: roles}).status(st)
+	got := (&Caller{User: "ann", roles: roles}).Status(st)
 	if text := got.Connector.Warnings[0].Message; strings.Contains(text, "duplicate") || !strings.Contains(st.Connector.Warnings[0].Message, "duplicate") {
 		t.Errorf("a reader sees %q, and others see %q", text, st.Connector.Warnings[0].Message)
 	}

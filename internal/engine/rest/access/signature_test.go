@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package rest
+package access
 
 import (
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -15,27 +12,41 @@ import (
 	"testing"
 	"time"
 
+	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/testkit"
 )
+
+// keys are session keys, the newest first.
+type keys [][]byte
+
+func (k keys) SigningKey() []byte { return k[0] }
+
+func (k keys) VerificationKeys() [][]byte { return k }
+
+func problemOf(err error) *problem.Error {
+	p := &problem.Error{}
+	errors.As(err, &p)
+	return p
+}
 
 const self = "http://localhost:8083/"
 
 const signedTarget = "http://localhost:8083/connectors/a%2Fb/status?x=1"
 
 // signedRequest returns a request as the worker at localhost:8083 receives it.
-func signedRequest(t *testing.T, s *signatures, key, body string) *http.Request {
+func signedRequest(t *testing.T, s *Signatures, key, body string) *http.Request {
 	t.Helper()
 	r := httptest.NewRequest("POST", signedTarget, strings.NewReader(body))
-	r.Header.Set(userHeader, "alice")
-	testkit.Must(t, s.sign(&herder{keys: [][]byte{[]byte(key)}}, r, "http://localhost:8083", []byte(body)))
+	r.Header.Set(UserHeader, "alice")
+	testkit.Must(t, s.Sign(keys{[]byte(key)}, r, "http://localhost:8083", []byte(body)))
 	r.RequestURI = "/connectors/a%2Fb/status?x=1"
 	return r
 }
 
 // TestSignatures changes each part of a signed request.
 func TestSignatures(t *testing.T) {
-	s := newSignatures(Options{})
-	h := &herder{keys: [][]byte{[]byte("new"), []byte("old")}}
+	s := NewSignatures("", nil)
+	h := keys{[]byte("new"), []byte("old")}
 	const invalid = "Internal request contained invalid signature."
 	for name, c := range map[string]struct {
 		change func(r *http.Request)
@@ -47,7 +58,7 @@ func TestSignatures(t *testing.T) {
 		"path":      {func(r *http.Request) { r.RequestURI = "/connectors/b/status?x=1" }, 403, invalid},
 		"query":     {func(r *http.Request) { r.RequestURI = "/connectors/a%2Fb/status?x=2" }, 403, invalid},
 		"body":      {func(r *http.Request) { r.Body = io.NopCloser(strings.NewReader("{ }")) }, 403, invalid},
-		"user":      {func(r *http.Request) { r.Header.Set(userHeader, "bob") }, 403, invalid},
+		"user":      {func(r *http.Request) { r.Header.Set(UserHeader, "bob") }, 403, invalid},
 		"time":      {func(r *http.Request) { r.Header.Set(requestIDHeader, "1-x") }, 403, invalid},
 		"signature": {func(r *http.Request) { r.Header.Set(signatureHeader, "?") }, 403, invalid},
 		"missing":   {func(r *http.Request) { r.Header.Del(signatureHeader) }, 400, "Internal request missing required signature"},
@@ -55,7 +66,7 @@ func TestSignatures(t *testing.T) {
 	} {
 		r := signedRequest(t, s, "old", "{}")
 		c.change(r)
-		err := s.verify(h, self, r)
+		err := s.Verify(h, self, r)
 		if c.status == 200 {
 			testkit.Must(t, err)
 			if body, _ := io.ReadAll(r.Body); string(body) != "{}" {
@@ -67,20 +78,20 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("with another %s, the result is %v", name, err)
 		}
 	}
-	if err := s.verify(h, self, signedRequest(t, s, "other", "")); problemOf(err).Status != 403 {
+	if err := s.Verify(h, self, signedRequest(t, s, "other", "")); problemOf(err).Status != 403 {
 		t.Errorf("with another key, the result is %v", err)
 	}
-	if err := s.verify(&herder{}, self, signedRequest(t, s, "new", "")); problemOf(err).Status != 503 {
+	if err := s.Verify(keys{}, self, signedRequest(t, s, "new", "")); problemOf(err).Status != 503 {
 		t.Errorf("without a key, the result is %v", err)
 	}
 }
 
 // A request that somebody has read on the network cannot be sent again.
 func TestRepeatedSignatures(t *testing.T) {
-	s, h := newSignatures(Options{}), &herder{keys: [][]byte{[]byte("k")}}
+	s, h := NewSignatures("", nil), keys{[]byte("k")}
 	r := signedRequest(t, s, "k", "")
-	testkit.Must(t, s.verify(h, self, r))
-	if err := s.verify(h, self, r); err == nil || !strings.Contains(err.Error(), "received twice") {
+	testkit.Must(t, s.Verify(h, self, r))
+	if err := s.Verify(h, self, r); err == nil || !strings.Contains(err.Error(), "received twice") {
 		t.Errorf("the second result is %v", err)
 	}
 	now := time.Now()
@@ -91,35 +102,7 @@ func TestRepeatedSignatures(t *testing.T) {
 	for id := range s.seen {
 		s.seen[id] = now.Add(-time.Second)
 	}
-	if testkit.Must(t, s.verify(h, self, signedRequest(t, s, "k", ""))); len(s.seen) != 1 {
+	if testkit.Must(t, s.Verify(h, self, signedRequest(t, s, "k", ""))); len(s.seen) != 1 {
 		t.Errorf("%d requests are remembered", len(s.seen))
-	}
-}
-
-// TestForwardedUsers checks that the leader sees the user of the client certificate, not of the worker that forwards.
-func TestForwardedUsers(t *testing.T) {
-	g, m := startGroup(t, 2)
-	g.elect(m[1].url, "")
-	roles, err := ParseRoles("CN=alice change *\nCN=bob change dev-*\n")
-	testkit.Must(t, err)
-	for _, member := range m {
-		member.keys = [][]byte{[]byte("k")}
-		member.server.o.Roles = roles
-	}
-	for user, want := range map[string]int{"alice": 201, "bob": 403, "ANONYMOUS": 403} {
-		r := httptest.NewRequest("POST", "/connectors", strings.NewReader(`{"name":"a","config":{}}`))
-		r.Host = "localhost"
-		subject, err := asn1.Marshal(pkix.Name{CommonName: user}.ToRDNSequence())
-		testkit.Must(t, err)
-		certificate := &x509.Certificate{RawSubject: subject}
-		r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{certificate}, VerifiedChains: [][]*x509.Certificate{{certificate}}}
-		w := httptest.NewRecorder()
-		if (endpoint{s: m[0].server}).ServeHTTP(w, r); w.Code != want {
-			t.Errorf("%s gets %d %s, want %d", user, w.Code, w.Body, want)
-		}
-	}
-	resp, body := request(t, "DELETE", m[1].url+"/connectors/a", "", userHeader, "CN=alice")
-	if resp.StatusCode != 400 || len(m[1].asked) != 1 {
-		t.Errorf("a user without a signature gets %d %s; asked for %q", resp.StatusCode, body, m[1].asked)
 	}
 }

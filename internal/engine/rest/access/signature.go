@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package rest
+package access
 
 import (
 	"bytes"
@@ -28,8 +28,8 @@ const (
 	algorithmHeader = "X-Connect-Request-Signature-Algorithm"
 	// requestIDHeader is the time of the request in milliseconds and a random text.
 	requestIDHeader = "Connectd-Request-Id"
-	// userHeader is the user of a forwarded request without a password.
-	userHeader = "Connectd-User"
+	// UserHeader is the user of a forwarded request without a password.
+	UserHeader = "Connectd-User"
 )
 
 // signatureAge is how old a signed request can be. The clocks of the workers may differ by as much.
@@ -42,11 +42,11 @@ type Keys interface {
 	VerificationKeys() [][]byte
 }
 
-// signatures signs requests to other workers with the session key of the group, and checks those from others.
+// Signatures signs requests to other workers with the session key of the group, and checks those from others.
 //
 // Kafka Connect signs the body only. Whoever reads one request on the network could then repeat it, also with another
 // path. Here, a signature is valid for one request, one worker and one minute.
-type signatures struct {
+type Signatures struct {
 	algorithm string
 	accepted  []string
 
@@ -55,8 +55,9 @@ type signatures struct {
 	pruned time.Time
 }
 
-func newSignatures(o Options) *signatures {
-	s := &signatures{algorithm: cmp.Or(o.SignatureAlgorithm, "HmacSHA256"), accepted: o.SignatureAlgorithms, seen: map[string]time.Time{}}
+// NewSignatures signs with an algorithm, HmacSHA256 by default, and accepts that or, if there are any, the accepted ones.
+func NewSignatures(algorithm string, accepted []string) *Signatures {
+	s := &Signatures{algorithm: cmp.Or(algorithm, "HmacSHA256"), accepted: accepted, seen: map[string]time.Time{}}
 	if len(s.accepted) == 0 {
 		s.accepted = []string{s.algorithm}
 	}
@@ -67,15 +68,15 @@ func newSignatures(o Options) *signatures {
 // path and query. Headers and URLs cannot have line breaks.
 func signedText(r *http.Request, target, uri string, body []byte) []byte {
 	return slices.Concat([]byte(strings.Join([]string{
-		r.Method, strings.TrimSuffix(target, "/"), uri, r.Header.Get(requestIDHeader), r.Header.Get(userHeader), "",
+		r.Method, strings.TrimSuffix(target, "/"), uri, r.Header.Get(requestIDHeader), r.Header.Get(UserHeader), "",
 	}, "\n")), body)
 }
 
-// sign adds a signature to a request. The status of the error is 503 if this worker has not read a session key yet.
-func (s *signatures) sign(h Keys, r *http.Request, target string, body []byte) error {
+// Sign adds a signature to a request. The status of the error is 503 if this worker has not read a session key yet.
+func (s *Signatures) Sign(h Keys, r *http.Request, target string, body []byte) error {
 	key := h.SigningKey()
 	if key == nil {
-		return noSessionKey()
+		return NoSessionKey()
 	}
 	r.Header.Set(requestIDHeader, strconv.FormatInt(time.Now().UnixMilli(), 10)+"-"+rand.Text())
 	mac := topics.NewMAC(s.algorithm, key)
@@ -85,13 +86,14 @@ func (s *signatures) sign(h Keys, r *http.Request, target string, body []byte) e
 	return nil
 }
 
-func noSessionKey() error {
+// NoSessionKey returns the error of a worker that cannot sign or verify requests yet.
+func NoSessionKey() error {
 	return &problem.Error{Status: http.StatusServiceUnavailable, Message: "This worker is still starting up and has not been able to read a session key from the config topic yet"}
 }
 
-// verify returns an error unless another worker of the group has signed the request for the one at self. Statuses and messages are those of
+// Verify returns an error unless another worker of the group has signed the request for the one at self. Statuses and messages are those of
 // Kafka Connect 4.3 (DistributedHerder). The body can be read again afterwards.
-func (s *signatures) verify(h Keys, self string, r *http.Request) error {
+func (s *Signatures) Verify(h Keys, self string, r *http.Request) error {
 	signature, algorithm := r.Header.Get(signatureHeader), r.Header.Get(algorithmHeader)
 	if signature == "" || algorithm == "" {
 		return &problem.Error{Status: http.StatusBadRequest, Message: "Internal request missing required signature"}
@@ -103,7 +105,7 @@ func (s *signatures) verify(h Keys, self string, r *http.Request) error {
 	}
 	keys := h.VerificationKeys()
 	if len(keys) == 0 {
-		return noSessionKey()
+		return NoSessionKey()
 	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -127,7 +129,7 @@ func forbidden(message string) error {
 }
 
 // fresh returns an error if a request with a valid signature is too old, or has been received before.
-func (s *signatures) fresh(id string) error {
+func (s *Signatures) fresh(id string) error {
 	text, _, _ := strings.Cut(id, "-")
 	ms, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
