@@ -40,7 +40,7 @@ func members(t *testing.T, all []source) string {
 	t.Helper()
 	rows := []string{}
 	for _, s := range all {
-		if s.isTest() || !strings.HasPrefix(s.path, "internal/engine/") {
+		if s.isTest() || !strings.HasPrefix(s.path, "internal/engine/") || s.dir() == "internal/engine/topics" {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

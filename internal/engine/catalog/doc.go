@@ -3,6 +3,4 @@
 // Package catalog is the config topic as the parts of a worker read it: which connectors exist, and what their
 // configurations mean, such as their type, their stateful transforms and their topics. It also has the lock that each
 // change of a connector takes.
-//
-// Start at Catalog in catalog.go.
 package catalog

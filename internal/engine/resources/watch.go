@@ -39,31 +39,23 @@ type seenLeftover struct {
 	at time.Time
 }
 
-// Watch checks the resources after each change of a configuration, and at intervals.
-func (t *Tracker) Watch(changes <-chan struct{}) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		tick := time.NewTicker(resourceInterval)
-		defer tick.Stop()
-		var checked map[string]int64
-		for ctx.Err() == nil {
-			if now := t.versions(); checked == nil || !maps.Equal(now, checked) {
-				checked = now
-				t.check(ctx)
-			}
-			backoff.Wait(ctx, resourcePause)
-			select {
-			case <-ctx.Done():
-			case <-changes:
-			case <-tick.C:
-				checked = nil
-			}
+// Watch checks the resources after each change of a configuration, and at intervals, until ctx is done.
+func (t *Tracker) Watch(ctx context.Context, changes <-chan struct{}) {
+	tick := time.NewTicker(resourceInterval)
+	defer tick.Stop()
+	var checked map[string]int64
+	for ctx.Err() == nil {
+		if now := t.versions(); checked == nil || !maps.Equal(now, checked) {
+			checked = now
+			t.check(ctx)
 		}
-	})
-	return func() {
-		cancel()
-		wg.Wait()
+		backoff.Wait(ctx, resourcePause)
+		select {
+		case <-ctx.Done():
+		case <-changes:
+		case <-tick.C:
+			checked = nil
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/connectd/connectd/connect"
@@ -208,7 +209,7 @@ func flatten(members members) (map[string]*string, error) {
 
 // invalidConfig returns the error for a configuration; mistakes has one on each line.
 func invalidConfig(mistakes string) error {
-	return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Connector configuration is invalid and contains the following %d error(s):\n%s", strings.Count(mistakes, "\n")+1, mistakes)}
+	return problem.BadRequest("Connector configuration is invalid and contains the following %d error(s):\n%s", strings.Count(mistakes, "\n")+1, mistakes)
 }
 
 // decodePatch decodes a patch, in which null removes a setting. A list of transforms, or an object of
@@ -292,4 +293,17 @@ func checkMembers(object connect.Value, valid ...string) error {
 		}
 	}
 	return nil
+}
+
+// number returns a query parameter that is an integer.
+func number(r *http.Request, name string, otherwise int64) (int64, error) {
+	text := r.URL.Query().Get(name)
+	if text == "" {
+		return otherwise, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter " + name + " must be an integer, not " + strconv.Quote(text)}
+	}
+	return n, nil
 }

@@ -56,7 +56,7 @@ func (s *Server) setLevel(ctx context.Context, h *Herder, r *http.Request) (any,
 		return nil, err
 	}
 	if body.Level == nil {
-		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Desired 'level' parameter was not specified in request."}
+		return nil, problem.BadRequest("Desired 'level' parameter was not specified in request.")
 	}
 	level, ok := logging.ParseLevel(*body.Level)
 	if !ok {

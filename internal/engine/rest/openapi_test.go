@@ -336,3 +336,9 @@ func TestReferenceOpenAPI(t *testing.T) {
 		t.Error("openapi.json is out of date: run make reference")
 	}
 }
+
+// expandedConnector is an element of the response with the status, the info or both of connectors.
+type expandedConnector struct {
+	Info   *admin.Info    `json:"info,omitempty"`
+	Status *status.Status `json:"status,omitempty"`
+}

@@ -5,7 +5,6 @@ package rest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -173,7 +172,7 @@ func repeatedParameter(r *http.Request) error {
 	query := r.URL.Query()
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if len(query[name]) > 1 && name != "expand" {
-			return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter %q is given more than once: %s", name, strings.Join(query[name], ", "))}
+			return problem.BadRequest("Query parameter %q is given more than once: %s", name, strings.Join(query[name], ", "))
 		}
 	}
 	return nil

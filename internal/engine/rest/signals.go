@@ -62,7 +62,7 @@ func (s *Server) signal(ctx context.Context, h *Herder, name string, signal conn
 			return err
 		}
 		if !backoff.Wait(waiting, retries.Next()) {
-			return &problem.Error{Status: http.StatusConflict, Message: fmt.Sprintf("Connector %s cannot receive signals at the moment: %v", name, err)}
+			return problem.Conflict("Connector %s cannot receive signals at the moment: %v", name, err)
 		}
 	}
 }

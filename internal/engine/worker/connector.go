@@ -74,10 +74,10 @@ func (c *connector) poke() { notify(c.pokes) }
 // run reconciles the connector with the config topic until it is deleted or the worker stops.
 func (c *connector) run() {
 	for c.ctx.Err() == nil {
-		for _, r := range c.w.takeRestarts(c) {
+		for _, r := range take(c, &c.restarts) {
 			c.restart(r)
 		}
-		for _, id := range c.w.takeTaskRestarts(c) {
+		for _, id := range take(c, &c.taskRestarts) {
 			if t := c.tasks[id]; t != nil {
 				c.relaunch(t)
 			}
@@ -201,8 +201,8 @@ func (c *connector) shutdown() {
 	}
 	c.stopTasks(c.all())
 	c.stopInstance()
-	if c.w.superseded() {
-		return // another worker owns the status by now
+	if c.w.lost.Load() {
+		return // another process has taken the place of this one, and owns the status
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.w.o.GracefulStop)
 	defer cancel()
@@ -228,4 +228,13 @@ func (c *connector) hidden() secrets.Redactor {
 		out = out.With(c.w.catalog.Masker().Redactor(c.set.config, c.set.resolved))
 	}
 	return out
+}
+
+// take returns and removes what waits for a connector's goroutine in one of its fields.
+func take[T any](c *connector, waiting *[]T) []T {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	all := *waiting
+	*waiting = nil
+	return all
 }

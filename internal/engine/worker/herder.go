@@ -45,7 +45,7 @@ func Start(ctx context.Context, o Options) (*Herder, error) {
 		return nil, err
 	}
 	w.run()
-	w.closers = append(w.closers, h.Resources.Watch(w.changed))
+	w.background(func(ctx context.Context) { h.Resources.Watch(ctx, w.changed) })
 	return h, nil
 }
 

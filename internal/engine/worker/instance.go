@@ -134,7 +134,7 @@ func (c *connector) plan(s topics.ConnectorState) error {
 			return err
 		}
 		c.replan = false
-		if !applied || !equalTasks(tasks, s.Tasks) {
+		if !applied || !slices.EqualFunc(tasks, s.Tasks, maps.Equal) {
 			c.stopTasks(c.all()) // gracefully, since they will be fenced
 			if err := c.w.config.PutTasks(c.ctx, c.name, tasks); err != nil {
 				return err
@@ -197,18 +197,6 @@ func checkTaskConfigs(tasks []map[string]string) error {
 		return fmt.Errorf("the configurations of %d tasks take more than %d MiB: lower tasks.max, or shorten the settings", len(tasks), maxTaskConfigBytes>>20)
 	}
 	return nil
-}
-
-func equalTasks(a, b []map[string]string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !maps.Equal(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 // fence fences the producers of the previous task generation. All of them have to be fenced

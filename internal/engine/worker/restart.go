@@ -144,21 +144,3 @@ func (w *Worker) wakeTask(name string, task int) {
 	w.mu.Unlock()
 	w.wake(name, nil)
 }
-
-// takeTaskRestarts returns and removes the pending requests to restart single tasks.
-func (w *Worker) takeTaskRestarts(c *connector) []int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	ids := c.taskRestarts
-	c.taskRestarts = nil
-	return ids
-}
-
-// takeRestarts returns and removes the pending restart requests.
-func (w *Worker) takeRestarts(c *connector) []topics.Restart {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	rs := c.restarts
-	c.restarts = nil
-	return rs
-}

@@ -332,6 +332,3 @@ func (w *Worker) fence(name string, task int, version int64) (confirm, mayWrite 
 		return err
 	}
 }
-
-// superseded reports whether another process has taken the place of this one in the group.
-func (w *Worker) superseded() bool { return w.lost.Load() }

@@ -137,7 +137,7 @@ func (c *connector) deferWrite(what string, write func(context.Context) error) {
 
 // retryWrites retries pending status updates.
 func (c *connector) retryWrites() {
-	for _, use := range c.w.takeUses(c) {
+	for _, use := range take(c, &c.uses) {
 		c.deferWrite("topic "+use.Topic+" of "+use.Connector, func(ctx context.Context) error { return c.w.status.PutTopic(ctx, use) })
 	}
 	now := c.w.o.Now()
@@ -176,15 +176,6 @@ func (c *connector) isDeferred(user, topic string) bool {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	return slices.ContainsFunc(c.uses, func(u topics.TopicUse) bool { return u.Connector == user && u.Topic == topic })
-}
-
-// takeUses returns and removes the topic uses that could not be written.
-func (w *Worker) takeUses(c *connector) []topics.TopicUse {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	uses := c.uses
-	c.uses = nil
-	return uses
 }
 
 // checkOverwritten is called with each status that another worker has written; task is -1 for that of a connector. That is

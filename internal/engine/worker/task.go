@@ -127,20 +127,6 @@ func (c *connector) makeTask(t *task) (TaskRunner, error) {
 	return c.w.o.NewTask(o)
 }
 
-// stateName converts a connector name to a directory name.
-func stateName(connector string) string {
-	out := make([]byte, 0, len(connector))
-	for i := range len(connector) {
-		b := connector[i]
-		if b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || b == '-' || b == '.' && i > 0 {
-			out = append(out, b)
-			continue
-		}
-		out = append(out, fmt.Sprintf("_x%02X", b)...)
-	}
-	return string(out)
-}
-
 // useTopic records that the connector uses a topic, unless it is recorded already.
 func (c *connector) useTopic(topic string, id int) {
 	if c.w.o.Tracking {

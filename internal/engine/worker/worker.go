@@ -125,14 +125,17 @@ func (w *Worker) open(ctx context.Context) (*topics.Status, error) {
 	if err := w.join(ctx, g); err != nil {
 		return nil, err
 	}
-	keeping, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		w.keepSessionKey(keeping)
-	}()
-	w.closers = append(w.closers, func() { cancel(); <-done }, w.startStandby())
+	w.background(w.keepSessionKey)
+	w.background(w.keepLocalState)
 	return status, nil
+}
+
+// background runs a function until close ends its context.
+func (w *Worker) background(run func(context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() { run(ctx) })
+	w.closers = append(w.closers, func() { cancel(); wg.Wait() })
 }
 
 // close stops the consumers of the internal topics. It does so concurrently, since each may have to

@@ -96,7 +96,7 @@ func NoSessionKey() error {
 func (s *Signatures) Verify(h Keys, self string, r *http.Request) error {
 	signature, algorithm := r.Header.Get(signatureHeader), r.Header.Get(algorithmHeader)
 	if signature == "" || algorithm == "" {
-		return &problem.Error{Status: http.StatusBadRequest, Message: "Internal request missing required signature"}
+		return problem.BadRequest("Internal request missing required signature")
 	}
 	if !slices.ContainsFunc(s.accepted, func(a string) bool { return strings.EqualFold(a, algorithm) }) {
 		return &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("This worker does not support the '%s' key signing algorithm used by other workers. "+

@@ -4,52 +4,15 @@ package rest
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/replay"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topicadmin"
 )
-
-func getActivity(_ context.Context, h *Herder, r *http.Request) (any, error) {
-	return h.Statuses.Activity(r.PathValue("name")), nil
-}
-
-func (s *Server) getPipeline(ctx context.Context, h *Herder, r *http.Request) (any, error) {
-	name := r.PathValue("name")
-	out, err := h.Statuses.Pipeline(name)
-	peers := h.Worker.Peers()
-	if err != nil || len(peers) == 0 {
-		return out, err
-	}
-	others := gather[status.StageActivity](ctx, s, h, peers, "connectors/"+url.PathEscape(name)+"/activity")
-	for _, a := range others {
-		out.Activity.Add(a)
-	}
-	if st, err := h.Statuses.Status(name); err == nil {
-		out.Activity.Missing = missing(h, st.Tasks, others)
-	}
-	return out, nil
-}
-
-// number returns a query parameter that is an integer.
-func number(r *http.Request, name string, otherwise int64) (int64, error) {
-	text := r.URL.Query().Get(name)
-	if text == "" {
-		return otherwise, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return 0, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter " + name + " must be an integer, not " + strconv.Quote(text)}
-	}
-	return n, nil
-}
 
 func getAllTopics(ctx context.Context, h *Herder, _ *http.Request) (any, error) {
 	out, err := h.Topics.AllTopics(ctx)
@@ -66,7 +29,7 @@ func getRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if limit < 1 || limit > browse.MaxRecords {
-		return nil, &problem.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("Query parameter limit must be between 1 and %d, not %d", browse.MaxRecords, limit)}
+		return nil, problem.BadRequest("Query parameter limit must be between 1 and %d, not %d", browse.MaxRecords, limit)
 	}
 	q.Limit = int(limit)
 	if from := params.Get("from"); from != "" {
@@ -78,7 +41,7 @@ func getRecords(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if q.Time < 0 || q.Time != 0 && q.From != nil {
-		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "Query parameter time must be milliseconds since the epoch, and cannot be combined with from"}
+		return nil, problem.BadRequest("Query parameter time must be milliseconds since the epoch, and cannot be combined with from")
 	}
 	if q.DeadLettersOf, err = access.CallerOf(ctx).CheckRecords(h.usage(), r.PathValue("topic")); err != nil {
 		return nil, err
@@ -106,4 +69,24 @@ func deleteTopic(ctx context.Context, h *Herder, r *http.Request) (any, error) {
 		return nil, err
 	}
 	return &reply{status: http.StatusNoContent}, h.Topics.DeleteTopic(ctx, r.PathValue("topic"))
+}
+
+func getReplayed(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	done, err := h.Replays.Replayed(ctx, r.PathValue("name"))
+	return map[string]any{"replayed": done}, err
+}
+
+// postReplay lets a connector process error records again.
+func postReplay(ctx context.Context, h *Herder, r *http.Request) (any, error) {
+	var q replay.ReplayRequest
+	if err := decodeObject(r.Body, &q); err != nil {
+		return nil, &problem.Error{Status: http.StatusBadRequest, Message: "parse request: " + err.Error() + ` (the form is {"records": ["partition:offset"]} or {"all": true})`}
+	}
+	if q.To != "" {
+		if err := access.CallerOf(ctx).CheckTopic(h.usage(), access.Change, q.To); err != nil {
+			return nil, err
+		}
+	}
+	q.Readable = access.CallerOf(ctx).Topics(h.usage(), access.Records)
+	return h.Replays.Replay(ctx, r.PathValue("name"), q)
 }
