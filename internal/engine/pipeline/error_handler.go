@@ -95,7 +95,7 @@ func (e *errorHandler) handle(r *connect.Record, f *Failure, o origin) *RecordEr
 	}
 	if e.Topic == "" {
 		e.m.Warnings.Add(warnSkipped, string(f.Stage), "Failed records are skipped because errors.tolerance is all, and they are not stored anywhere. "+
-			"Set errors.deadletterqueue.Topic.name to keep them. "+firstError+": "+re.Reason, 1)
+			"Set errors.deadletterqueue.topic.name to keep them. "+firstError+": "+re.Reason, 1)
 	}
 	e.m.Metrics.Skipped.Add(1)
 	return nil
@@ -118,7 +118,7 @@ func (e *errorHandler) redacted(text string) string {
 }
 
 // describe makes the error that status and log show. It has the content of the record only if
-// errors.log.include.LogMessages is true.
+// errors.log.include.messages is true.
 func (e *errorHandler) describe(r *connect.Record, f *Failure, o *origin) *RecordError {
 	re := &RecordError{Connector: e.plan.Connector, Task: e.plan.Task, Stage: f.Stage, Class: f.Class, Position: shorten(o.text()), Err: f.Err}
 	if e.LogMessages {
@@ -129,7 +129,7 @@ func (e *errorHandler) describe(r *connect.Record, f *Failure, o *origin) *Recor
 	return re
 }
 
-// Hide returns an error about a batch without the content of its records, unless errors.log.include.LogMessages is true.
+// Hide returns an error about a batch without the content of its records, unless errors.log.include.messages is true.
 func (p *Pipeline) Hide(err error, batch []connect.Record) error {
 	if p.errors.LogMessages {
 		return err

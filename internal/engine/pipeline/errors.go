@@ -24,9 +24,9 @@ type RecordError struct {
 	// partition and offset.
 	Position string
 	// Text is the beginning of the value, in the bytes that were read or as JSON. It is "" unless
-	// errors.log.include.LogMessages is true.
+	// errors.log.include.messages is true.
 	Text string
-	// Reason is the text of Err. Content of the record in it is hidden unless errors.log.include.LogMessages
+	// Reason is the text of Err. Content of the record in it is hidden unless errors.log.include.messages
 	// is true.
 	Reason string
 	Err    error
@@ -53,7 +53,7 @@ func (e *RecordError) Error() string {
 }
 
 // ContentHint is in the text of a RecordError without the content of the record.
-const ContentHint = " (errors.log.include.LogMessages=true shows its content)"
+const ContentHint = " (errors.log.include.messages=true shows its content)"
 
 // short returns the step and the reason.
 func (e *RecordError) short() string {
