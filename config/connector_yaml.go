@@ -13,8 +13,8 @@ import (
 // 2026-12-01 are neither a number nor a time.
 func yamlAsJSON(text []byte) ([]byte, error) {
 	var document yaml.Node
-	if err := yaml.Unmarshal(text, &document); err != nil {
-		return nil, fmt.Errorf("read YAML: %w", err)
+	if err := unmarshalYAML(text, &document); err != nil {
+		return nil, err
 	}
 	if len(document.Content) == 0 || document.Content[0].Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("read YAML: the connector must be an object")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,6 +35,8 @@ type Sources struct {
 // Settings are the decoded settings of a worker. They are immutable.
 type Settings struct {
 	connect.Config
+	// Written are the settings before their references to config providers were replaced.
+	Written map[string]string
 }
 
 // Load reads and decodes the settings. Unknown keys are returned as warnings unless Strict is
@@ -50,6 +53,7 @@ func Load(s Sources) (Settings, connect.ConfigErrors, error) {
 	}
 	maps.Copy(props, fromEnv(s.Env))
 	maps.Copy(props, s.Flags)
+	written := props
 	var literal connect.ConfigErrors
 	if s.Resolve != nil {
 		var err error
@@ -63,7 +67,7 @@ func Load(s Sources) (Settings, connect.ConfigErrors, error) {
 	if s.Strict {
 		errs, unknown = append(errs, unknown...), nil
 	}
-	return Settings{c}, unknown, errs.OrNil()
+	return Settings{c, written}, unknown, errs.OrNil()
 }
 
 func readFile(path string) (map[string]string, error) {
@@ -88,14 +92,29 @@ func readFile(path string) (map[string]string, error) {
 // "offset: {storage: {topic: x}}" and "offset.storage.topic: x" are the same.
 func parseYAML(text []byte) (map[string]string, error) {
 	var root map[string]any
-	if err := yaml.Unmarshal(text, &root); err != nil {
-		return nil, fmt.Errorf("read YAML: %w", err)
+	if err := unmarshalYAML(text, &root); err != nil {
+		return nil, err
 	}
 	props := make(map[string]string)
 	if err := flatten(props, "", root); err != nil {
 		return nil, err
 	}
 	return props, nil
+}
+
+// yamlQuote matches where the errors of the YAML library quote a value.
+var yamlQuote = regexp.MustCompile("(?s)`.*`|(anchor )'.*'|(invalid map key: ).*")
+
+// unmarshalYAML keeps values out of its errors. A value that it cannot read is often a password.
+func unmarshalYAML(text []byte, to any) error {
+	err := yaml.Unmarshal(text, to)
+	switch {
+	case err == nil:
+		return nil
+	case yamlQuote.MatchString(err.Error()):
+		return fmt.Errorf("read YAML: %s: the file must be an object, with values that begin with *, ! or { in quotes", yamlQuote.ReplaceAllString(err.Error(), "$1$2"+connect.Hidden))
+	}
+	return fmt.Errorf("read YAML: %w", err)
 }
 
 func flatten(props map[string]string, prefix string, m map[string]any) error {

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -93,12 +94,9 @@ func unescape(s string) (string, error) {
 		case 'f':
 			b.WriteByte('\f')
 		case 'u':
-			if i+5 > len(s) {
-				return "", fmt.Errorf("malformed \\u escape in %q", s)
-			}
-			n, err := strconv.ParseUint(s[i+1:i+5], 16, 16)
-			if err != nil {
-				return "", fmt.Errorf("malformed \\u escape in %q", s)
+			n, err := strconv.ParseUint(s[i+1:min(i+5, len(s))], 16, 16)
+			if err != nil || i+5 > len(s) { // the value may be a password
+				return "", errors.New(`malformed \u escape: it needs four hexadecimal digits; write \\ for a backslash`)
 			}
 			b.WriteRune(rune(n))
 			i += 4

@@ -94,18 +94,18 @@ func checkFile(ctx context.Context, w io.Writer, plugins server.Plugins, path st
 	if err != nil || len(missing) > 0 {
 		return false, err
 	}
+	hidden := secrets.Masker{Plugins: check.Plugins, Elsewhere: true}.Redactor(c.Config, props)
 	if source := check.Plugins.Source(props["connector.class"]); source != nil && source.Doctor != nil {
-		fatal, err := source.Doctor(ctx, props, w)
-		return !fatal, err
+		fatal, err := source.Doctor(ctx, props, redacting{w, hidden.Hide})
+		return !fatal, hidden.HideInError(err)
 	}
 	errs, ok := validate.Probe(ctx, check.Plugins, props)
 	if !ok {
 		fmt.Fprintf(w, "%s: this connector has no further checks\n", path)
 		return true, nil
 	}
-	hide := secrets.Masker{Plugins: check.Plugins, Elsewhere: true}.Redactor(c.Config, props).Hide
 	for _, e := range errs {
-		fmt.Fprintf(w, "%s: %s\n", path, hide(e.Error()))
+		fmt.Fprintf(w, "%s: %s\n", path, hidden.Hide(e.Error()))
 	}
 	return !slices.ContainsFunc(errs, func(e connect.ConfigError) bool { return !e.Warning }), nil
 }

@@ -164,7 +164,8 @@ func TestDoctorChecksFiles(t *testing.T) {
 	}
 }
 
-// TestDoctorCallsThePlugin checks that a connector's own checks are used, with resolved placeholders.
+// TestDoctorCallsThePlugin checks that a connector's own checks are used, with resolved placeholders, whose values
+// are not printed.
 func TestDoctorCallsThePlugin(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "c.json")
 	if err := os.WriteFile(path, []byte(`{"name":"c","config":{"connector.class":"FileStreamSource","topic":"t","file":"${env:CONNECTD_TEST_FILE}"}}`), 0o600); err != nil {
@@ -176,13 +177,16 @@ func TestDoctorCallsThePlugin(t *testing.T) {
 			p := filesOnly(s)
 			p.Sources[0].Doctor = func(_ context.Context, props map[string]string, w io.Writer) (bool, error) {
 				_, err := fmt.Fprintf(w, "examined %s\n", props["file"])
+				if props["file"] != "in.txt" {
+					t.Errorf("the plugin gets the file %s", props["file"])
+				}
 				return fatal, err
 			}
 			return p
 		}
 		var out strings.Builder
 		good, err := checkFile(t.Context(), &out, withDoctor, path)
-		if err != nil || good == fatal || !strings.Contains(out.String(), "examined in.txt") {
+		if err != nil || good == fatal || !strings.Contains(out.String(), "examined ${env:CONNECTD_TEST_FILE}") {
 			t.Errorf("fatal %t: valid is %t, %v:\n%s", fatal, good, err, out.String())
 		}
 	}

@@ -26,16 +26,15 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			hide := secrets.Masker{Plugins: o.Plugins, Elsewhere: true}.Redactor(o.Config, o.Config).Hide
 			o.Purpose = plan.ToDescribe
-			p, err := plan.Build(o)
+			p, err := plan.Build(o.Options)
 			if err != nil {
-				return exit.Invalidf("%s: %s", args[0], hide(err.Error()))
+				return exit.Invalidf("%s: %s", args[0], o.Hide(err.Error()))
 			}
 			defer p.Close()
 			steps := p.Explain()
 			for i := range steps {
-				steps[i].Text = hide(steps[i].Text)
+				steps[i].Text = o.Hide(steps[i].Text)
 			}
 			explain(cmd.OutOrStdout(), o, steps)
 			return nil
@@ -44,8 +43,9 @@ func newExplain(plugins server.Plugins) *cobra.Command {
 }
 
 // explain writes a sentence for each step, the topics that it needs, and the whole as a Mermaid graph.
-func explain(w io.Writer, o plan.Options, steps []plan.Explanation) {
+func explain(w io.Writer, o server.Task, steps []plan.Explanation) {
 	from, to := plan.Endpoints(o.Plugins, secrets.Mask(o.Plugins, o.Config))
+	from, to = o.Hide(from), o.Hide(to)
 	fmt.Fprintf(w, "%s reads %s.\n\n", o.Connector, from)
 	for i, s := range steps {
 		fmt.Fprintf(w, "%2d. %s: %s.\n", i+1, s.Alias, s.Text)

@@ -47,21 +47,25 @@ func dryRun(ctx context.Context, out io.Writer, plugins server.Plugins, f runFla
 	if err != nil {
 		return exit.Invalidf("%w", err)
 	}
-	if err := warnDryRun(os.Stderr, plugins, settings, files[0], c.Config); err != nil {
+	if err := warnDryRun(redacting{os.Stderr, server.Secrets(settings).Hide}, plugins, settings, files[0], c.Config); err != nil {
 		return err
 	}
 	log := server.NewLogger(os.Stderr, settings.String(config.LogFormat), slog.LevelError)
 	ctx, stop := server.SignalContext(ctx, log)
 	defer stop()
-	o, clusters, err := server.DryRunTask(plugins, settings, c, log)
+	o, err := server.DryRunTask(plugins, settings, c, log)
 	if err != nil {
 		return err
 	}
 	shown, failed := 0, 0
-	warnings, err := dryrun.Run(ctx, o, clusters, f.dryRun, func(t trace.Trace) error {
+	warnings, err := dryrun.Run(ctx, o.Options, o.Clusters, f.dryRun, func(t trace.Trace) error {
 		shown++
 		if t.Error != nil {
 			failed++
+			t.Error.Message = o.Hide(t.Error.Message)
+		}
+		for i := range t.Steps {
+			t.Steps[i].Error = o.Hide(t.Steps[i].Error)
 		}
 		if f.output == "json" {
 			return json.NewEncoder(out).Encode(t)
@@ -73,11 +77,11 @@ func dryRun(ctx context.Context, out io.Writer, plugins server.Plugins, f runFla
 		if kafka := o.Worker.Common["bootstrap.servers"]; settings.String("bootstrap.servers") == "" && strings.Contains(err.Error(), kafka) {
 			err = fmt.Errorf("%w. Topics are read from the embedded broker of a running worker: start one with `connectd run`, or set bootstrap.servers", err)
 		}
-		return exit.Invalidf("%s: %w", files[0], err)
+		return exit.Invalidf("%s: %s", files[0], o.Hide(err.Error()))
 	}
 	if f.output == "text" {
 		for _, w := range warnings {
-			fmt.Fprintf(out, "warning: %s\n", w.Message)
+			fmt.Fprintf(out, "warning: %s\n", o.Hide(w.Message))
 		}
 		fmt.Fprintf(out, "%d records of %s were read, and nothing was written. To run it: connectd run %s\n", shown, c.Name, shellWord(files[0]))
 	}

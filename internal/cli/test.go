@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -98,9 +99,9 @@ func testFile(ctx context.Context, w io.Writer, plugins server.Plugins, path str
 	if err != nil {
 		return false, err
 	}
-	out, err := rehearse(ctx, o, test.Records)
+	out, err := rehearse(ctx, o.Options, test.Records)
 	if err != nil {
-		return false, err
+		return false, errors.New(o.Hide(err.Error()))
 	}
 	if test.Expected == nil {
 		for _, r := range out {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/config"
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/validate"
@@ -40,7 +41,12 @@ func newValidate(plugins server.Plugins) *cobra.Command {
 func validateAll(w io.Writer, plugins server.Plugins, f settingsFlags, files []string) error {
 	check, err := server.DefaultValidator(plugins)
 	if f.file != "" {
-		check, err = validateWorker(w, plugins, f)
+		settings, unknown, invalid := f.settings()
+		if invalid != nil {
+			return invalid
+		}
+		w = redacting{w, server.Secrets(settings).Hide} // the settings also apply to the connectors
+		check, err = validateWorker(w, plugins, f.file, settings, unknown)
 	}
 	if err != nil {
 		return err
@@ -77,19 +83,15 @@ func printConflicts(w io.Writer, path string, all []validate.Conflict) (accepted
 }
 
 // validateWorker prints the warnings about worker settings, and returns the validation of a worker that has them.
-func validateWorker(w io.Writer, plugins server.Plugins, f settingsFlags) (*validate.Validator, error) {
-	settings, unknown, err := f.settings()
-	if err != nil {
-		return nil, err
-	}
+func validateWorker(w io.Writer, plugins server.Plugins, path string, settings config.Settings, unknown connect.ConfigErrors) (*validate.Validator, error) {
 	for _, e := range unknown {
-		fmt.Fprintf(w, "%s: warning: %s\n", f.file, e)
+		fmt.Fprintf(w, "%s: warning: %s\n", path, e)
 	}
 	check, err := server.NewValidator(plugins, settings)
 	if err != nil {
-		return nil, exit.Invalidf("%s: %w", f.file, err)
+		return nil, exit.Invalidf("%s: %w", path, err)
 	}
-	fmt.Fprintf(w, "%s: worker settings are valid\n", f.file)
+	fmt.Fprintf(w, "%s: worker settings are valid\n", path)
 	return check, nil
 }
 

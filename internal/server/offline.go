@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/connectd/connectd/config"
+	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
@@ -18,11 +19,20 @@ import (
 	"github.com/connectd/connectd/internal/process"
 )
 
-// DryRunTask returns the options of a task that uses the same services as those of a worker.
-func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (plan.Options, *kafka.Clusters, error) {
+// Task is what a task needs that runs without a worker.
+type Task struct {
+	plan.Options
+	// Clusters are the connections of a dry run.
+	Clusters *kafka.Clusters
+	// Hide replaces the secrets of the connector and of the worker settings in a message.
+	Hide func(text string) string
+}
+
+// DryRunTask returns a task that uses the same services as those of a worker.
+func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFile, log *slog.Logger) (Task, error) {
 	d := &Daemon{settings: settings, log: log}
 	if err := d.readLogin(); err != nil {
-		return plan.Options{}, nil, err
+		return Task{}, err
 	}
 	d.schemas = configuredRegistry(settings)
 	var running process.Announcement
@@ -32,20 +42,20 @@ func DryRunTask(plugins Plugins, settings config.Settings, c config.ConnectorFil
 	d.schemas.url = cmp.Or(d.schemas.url, running.Registry, defaultRegistry)
 	providers, errs := secrets.NewProviders(settings.List("config.providers"), settings.Raw(), config.ParseProperties)
 	if len(errs) > 0 {
-		return plan.Options{}, nil, exit.Invalidf("%w", errs)
+		return Task{}, exit.Invalidf("%w", errs)
 	}
 	resolved, err := providers.Resolve(c.Config)
 	if err != nil {
-		return plan.Options{}, nil, exit.Invalidf("%w", err)
+		return Task{}, exit.Invalidf("%w", err)
 	}
 	w := d.runtimeSettings()
 	if d.embedded() {
 		w.Common["bootstrap.servers"] = cmp.Or(running.Kafka, settings.String(config.BrokerListener))
 	}
-	return plan.Options{
-		Connector: c.Name, Group: settings.String("group.id"), Config: resolved, Plugins: plugins(Shared{Clusters: &d.pool, Registry: d.schemas}),
-		Worker: w, Log: log,
-	}, &d.pool, nil
+	o := plan.Options{Connector: c.Name, Group: settings.String("group.id"), Config: resolved, Plugins: plugins(Shared{Clusters: &d.pool, Registry: d.schemas}), Worker: w}
+	hide := secretsOf(o.Plugins, c.Config, resolved).With(Secrets(settings)).Hide
+	o.Log = connect.RedactingLogger(log, hide)
+	return Task{Options: o, Clusters: &d.pool, Hide: hide}, nil
 }
 
 // NewValidator returns the validation of a worker with these settings, for use offline. It accepts exactly what tasks
@@ -69,17 +79,16 @@ func DefaultValidator(plugins Plugins) (*validate.Validator, error) {
 }
 
 // OfflineTask reads a connector file and returns what a task of it needs without a cluster.
-func OfflineTask(plugins Plugins, path string) (plan.Options, error) {
+func OfflineTask(plugins Plugins, path string) (Task, error) {
 	c, err := config.ReadConnector(path)
 	if err != nil {
-		return plan.Options{}, exit.Invalidf("%v", err)
+		return Task{}, exit.Invalidf("%v", err)
 	}
 	s, _, err := config.Load(config.Sources{})
 	if err != nil {
-		return plan.Options{}, err
+		return Task{}, err
 	}
 	d := Daemon{settings: s}
-	return plan.Options{
-		Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Purpose: plan.ToValidate,
-	}, nil
+	o := plan.Options{Connector: c.Name, Group: s.String("group.id"), Config: c.Config, Plugins: plugins.Offline(), Worker: d.runtimeSettings(), Purpose: plan.ToValidate}
+	return Task{Options: o, Hide: secretsOf(o.Plugins, c.Config, c.Config).Hide}, nil
 }

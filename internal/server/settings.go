@@ -17,12 +17,21 @@ func LoadSettings(from config.Sources) (config.Settings, connect.ConfigErrors, e
 	s, warnings, err := config.Load(from)
 	var mistakes connect.ConfigErrors
 	if errors.As(err, &mistakes) {
-		return s, nil, exit.Invalidf("worker configuration is invalid and contains the following %d error(s):\n%w", len(mistakes), mistakes)
+		return s, nil, exit.Invalidf("worker configuration is invalid and contains the following %d error(s):\n%s", len(mistakes), Secrets(s).Hide(mistakes.Error()))
 	}
 	if err != nil {
 		return s, nil, exit.Invalidf("%w", err)
 	}
 	return s, warnings, nil
+}
+
+// Secrets returns the secrets in the settings of a worker, to keep them out of messages.
+func Secrets(s config.Settings) secrets.Redactor {
+	return secretsOf(&connect.Plugins{}, s.Written, s.Raw())
+}
+
+func secretsOf(plugins *connect.Plugins, written, resolved map[string]string) secrets.Redactor {
+	return secrets.Masker{Plugins: plugins, Elsewhere: true}.Redactor(written, resolved)
 }
 
 // resolveSettings replaces references to config providers in the worker's own settings, as Kafka Connect does. A missing
