@@ -3,6 +3,10 @@
 package operate
 
 import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -58,6 +62,36 @@ func TestAdviceFitsTheFailure(t *testing.T) {
 		d := &description{Status: status.Status{Type: c.typ}}
 		if got := d.advice("a", c.status); !strings.Contains(got, c.want) {
 			t.Errorf("%s: the advice is %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestDescribeShowsCoverageAndWarnings(t *testing.T) {
+	const status = `{"name":"shop","type":"source",
+		"connector":{"state":"RUNNING","worker_id":"w:1","connectd_warnings":[{"kind":"status_not_written","subject":"status","message":"It may be out of date."}]},
+		"tasks":[{"id":0,"state":"RUNNING","worker_id":"w:1","connectd_tables_omitted":3,
+			"connectd_warnings":[{"kind":"table_unpublished","subject":"public.notes","message":"It is not published."}],
+			"connectd_tables":[{"table":"public.carts","coverage":"changes_only"},{"table":"public.items","coverage":"reading"},
+				{"table":"public.notes","coverage":"incomplete","reasons":["table_unpublished","no_replica_identity"]}]},
+			{"id":1,"state":"RUNNING","worker_id":"w:2","connectd_tables_omitted":2,"connectd_tables":[{"table":"public.orders","coverage":"complete"}]}]}`
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, cmp.Or(map[string]string{"/connectors/shop/status": status}[r.URL.Path], "{}"))
+	}))
+	defer s.Close()
+	for format, wanted := range map[string][]string{
+		"table": {
+			"\nwarning: status: It may be out of date.\n",
+			"  0  RUNNING on w:1\n     warning: public.notes: It is not published.\n",
+			"\nTables\n  public.carts   changes only\n  public.items   reading\n  public.notes   incomplete: table_unpublished, no_replica_identity\n" +
+				"  public.orders  complete\n  and 5 more\n",
+		},
+		"json": {`"message": "It may be out of date."`, `"coverage": "incomplete"`, `"connectd_tables_omitted": 3`},
+	} {
+		got, code := run(t, s.URL, "", "describe", "shop", "-o", format)
+		for _, want := range wanted {
+			if code != 0 || !strings.Contains(got, want) {
+				t.Errorf("describe -o %s exits with code %d, want %q in\n%s", format, code, want, got)
+			}
 		}
 	}
 }
