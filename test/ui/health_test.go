@@ -29,15 +29,13 @@ func TestPageShowsTheCoverageOfTables(t *testing.T) {
 func TestPageShowsWarningsOfTheConnector(t *testing.T) {
 	t.Parallel()
 	other, broker := harness.StartHost(t)
-	other.Produce("in", harness.Record{Value: "1"})
 	d := harness.Start(t, harness.Settings{})
 	d.Create("copy", harness.Config{
-		"connector.class": "KafkaSource", "topics": "in", "topic": d.Name("out"), "source.cluster.bootstrap.servers": broker, "refresh.topics.interval.ms": "100",
+		"connector.class": "KafkaSource", "topics.regex": "orders-.*", "topic": d.Name("out"), "source.cluster.bootstrap.servers": broker, "refresh.topics.interval.ms": "100",
 	})
-	d.WaitCount(d.Name("out"), 1)
 	b := openBrowser(t, d.REST)
 	b.open("/connectors/copy")
-	b.see("Tasks")
+	b.see("Running")
 	other.Kill()
 	b.do(chromedp.WaitVisible(chromedp.Search(`//section[@aria-label="Warnings"]/p[contains(., "The topics cannot be listed")]`)))
 }
