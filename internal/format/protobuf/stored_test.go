@@ -14,6 +14,7 @@ import (
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/internal/format/registered"
 	"github.com/connectd/connectd/internal/registry"
+	"github.com/connectd/connectd/internal/registry/registrytest"
 	"github.com/connectd/connectd/internal/registry/server"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -34,7 +35,7 @@ func TestStoredSchemasThatProtocRefuses(t *testing.T) {
 func useStored(t *testing.T, original, stored, query string) {
 	value, err := json.Marshal(map[string]any{"subject": "s", "version": 1, "id": 7, "schemaType": "PROTOBUF", "schema": stored})
 	testkit.Must(t, err)
-	s, err := server.New(t.Context(), server.Options{Store: server.NewMemoryStore(server.Record{
+	s, err := server.New(t.Context(), server.Options{Store: registrytest.NewMemoryStore(server.Record{
 		Key: []byte(`{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}`), Value: value,
 	})})
 	testkit.Must(t, err)
