@@ -89,7 +89,12 @@ func (b *builder) build() error {
 		b.errs = b.errs[:ofSteps]
 	}
 	if len(b.errs) > 0 {
-		return b.errs
+		seen := map[connect.ConfigError]bool{} // a predicate is created for each step that uses it
+		return connect.ConfigErrors(slices.DeleteFunc(b.errs, func(e connect.ConfigError) bool {
+			twice := seen[e]
+			seen[e] = true
+			return twice
+		}))
 	}
 	b.settings()
 	return nil
@@ -104,14 +109,7 @@ func (b *builder) connector() (connect.PluginKind, *connect.PluginInfo, map[stri
 	if p.Sink = plugins.Sink(class); p.Sink != nil {
 		return connect.KindSink, &p.Sink.PluginInfo, p.Sink.Defaults
 	}
-	var names []string
-	for i := range plugins.Sources {
-		names = append(names, connect.SimpleName(plugins.Sources[i].Class))
-	}
-	for i := range plugins.Sinks {
-		names = append(names, connect.SimpleName(plugins.Sinks[i].Class))
-	}
-	b.fail(unknownPlugin(keyClass, class, "connector", names))
+	b.fail(classError(keyClass, class, "there is no connector of this name", append(Classes(plugins, connect.KindSource), Classes(plugins, connect.KindSink)...)))
 	return "", nil, nil
 }
 
@@ -174,24 +172,55 @@ func (b *builder) parse(part *connect.PluginInfo, props map[string]string, prefi
 	return config, len(errs) == 0
 }
 
-func unknownPlugin(key, name, what string, known []string) connect.ConfigError {
-	e := connect.ConfigError{Key: key, Value: name, Rule: "there is no " + what + " of this name"}
-	if e.Hint = connect.AlternativeTo(name); e.Hint != "" {
-		return e
+// missingClass refuses a class as Kafka Connect 4.3 does. An empty one is refused by its key.
+func (b *builder) missingClass(key, class string, known []string) {
+	if class != "" {
+		b.fail(classError(key, class, "Class "+class+" could not be found.", known))
 	}
-	if near := connect.Nearest(connect.SimpleName(name), known); near != "" {
+}
+
+// classError returns the error for an unknown class, with the nearest of the known ones.
+func classError(key, class, rule string, known []string) connect.ConfigError {
+	e := connect.ConfigError{Key: key, Value: class, Rule: rule, Hint: connect.AlternativeTo(class)}
+	for i := range known {
+		known[i] = connect.SimpleName(known[i])
+	}
+	if near := connect.Nearest(connect.SimpleName(class), known); near != "" && e.Hint == "" {
 		e.Hint = "did you mean " + near + "?"
-	} else {
-		slices.Sort(known)
-		e.Hint = "available: " + strings.Join(known, ", ")
 	}
 	return e
+}
+
+// Classes returns the classes of the plugins of a kind, in their order.
+func Classes(p *connect.Plugins, kind connect.PluginKind) (out []string) {
+	add := func(is bool, info *connect.PluginInfo) {
+		if is {
+			out = append(out, info.Class)
+		}
+	}
+	for i := range p.Sources {
+		add(kind == connect.KindSource, &p.Sources[i].PluginInfo)
+	}
+	for i := range p.Sinks {
+		add(kind == connect.KindSink, &p.Sinks[i].PluginInfo)
+	}
+	for i := range p.Transforms {
+		add(kind == connect.KindTransformation, &p.Transforms[i].PluginInfo)
+	}
+	for i := range p.Predicates {
+		add(kind == connect.KindPredicate, &p.Predicates[i].PluginInfo)
+	}
+	for i := range p.Converters {
+		c := &p.Converters[i]
+		add(kind == connect.KindConverter && c.New != nil || kind == connect.KindHeaderConverter && c.NewHeader != nil, &c.PluginInfo)
+	}
+	return out
 }
 
 // rules checks what does not belong to a single plugin: rules that involve several keys, topic creation,
 // client settings, and unresolved placeholders.
 func (b *builder) rules(kind connect.PluginKind) {
-	b.errs = append(b.errs, CheckRules(kind, b.p.props)...)
+	b.errs = append(b.errs, checkRules(kind, b.p.props)...)
 	if kind == connect.KindSource {
 		var errs connect.ConfigErrors
 		b.p.Creation, errs = parseTopicCreation(b.p.props, !b.o.Worker.NoTopicCreation)

@@ -88,7 +88,7 @@ func TestConfigurationMistakes(t *testing.T) {
 		{"transform without type", "transforms.a.type", "Missing required", map[string]string{"transforms": "a"}},
 		{"transform that fails", "transforms.a.type", "it cannot be made", map[string]string{"transforms": "a", "transforms.a.type": "Broken"}},
 		{"alias twice", "transforms", "Duplicate alias", map[string]string{"transforms": "a,a", "transforms.a.type": "Sum"}},
-		{"negate alone", "transforms.a.type", "without a predicate", map[string]string{"transforms": "a", "transforms.a.type": "Sum", "transforms.a.negate": "true"}},
+		{"negate alone", "transforms.a.type", "has no meaning without transforms.a.predicate", map[string]string{"transforms": "a", "transforms.a.type": "Sum", "transforms.a.negate": "true"}},
 		{"predicate unknown", "transforms.a.predicate", "did you mean one?", map[string]string{"transforms": "a", "transforms.a.type": "Sum", "transforms.a.predicate": "onne", "predicates": "one", "predicates.one.type": "IsOne"}},
 		{"predicate misspelt", "predicates.one.type", "did you mean IsOne?", map[string]string{"transforms": "a", "transforms.a.type": "Sum", "transforms.a.predicate": "one", "predicates": "one", "predicates.one.type": "IsOn"}},
 		{"state without transactions", "delivery", "needs transactions", map[string]string{"transforms": "a", "transforms.a.type": "Sum", "delivery": "at-least-once"}},

@@ -120,7 +120,7 @@ func (b *builder) converter(key string, isKey bool) Converter {
 
 // newConverter makes a converter, which key names in errors.
 func (b *builder) newConverter(key, class string, props map[string]string, isKey bool) Converter {
-	plugin := b.findConverter(key, class, func(p *connect.ConverterPlugin) bool { return p.New != nil })
+	plugin := b.findConverter(key, class, connect.KindConverter)
 	if plugin == nil {
 		return Converter{}
 	}
@@ -143,7 +143,7 @@ func (b *builder) headers() HeaderConverter {
 	if class == "" {
 		class = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
 	}
-	plugin := b.findConverter(headerConverter, class, func(p *connect.ConverterPlugin) bool { return p.NewHeader != nil })
+	plugin := b.findConverter(headerConverter, class, connect.KindHeaderConverter)
 	if plugin == nil {
 		return HeaderConverter{}
 	}
@@ -160,19 +160,19 @@ func (b *builder) headers() HeaderConverter {
 	return HeaderConverter{c, plugin.Class}
 }
 
-func (b *builder) findConverter(key, class string, able func(*connect.ConverterPlugin) bool) *connect.ConverterPlugin {
-	all := b.o.Plugins.Converters
-	var names []string
-	for i := range all {
-		if !able(&all[i]) {
-			continue
-		}
-		if all[i].Matches(connect.KindConverter, class) || all[i].Matches(connect.KindHeaderConverter, class) {
-			return &all[i]
-		}
-		names = append(names, connect.SimpleName(all[i].Class))
+// findConverter finds the plugin of a converter of a kind: connect.KindConverter or connect.KindHeaderConverter.
+func (b *builder) findConverter(key, class string, kind connect.PluginKind) *connect.ConverterPlugin {
+	p := b.o.Plugins.Converter(class)
+	switch {
+	case class == "":
+		b.fail(connect.ConfigError{Key: key, Rule: "neither the connector nor the worker sets it"})
+	case p == nil:
+		b.missingClass(key, class, Classes(b.o.Plugins, kind))
+	case kind == connect.KindConverter && p.New == nil || kind == connect.KindHeaderConverter && p.NewHeader == nil:
+		b.fail(connect.ConfigError{Key: key, Value: class, Rule: "Class " + class + " does not implement this type of converter"})
+	default:
+		return p
 	}
-	b.fail(unknownPlugin(key, class, "converter", names))
 	return nil
 }
 

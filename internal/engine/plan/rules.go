@@ -33,9 +33,9 @@ func Oversized(names []string) (rule string) {
 	return ""
 }
 
-// CheckRules checks rules that involve more than one framework key, and returns the messages of Kafka
+// checkRules checks rules that involve more than one framework key, and returns the messages of Kafka
 // Connect 4.3. Rules for a single key are in its Check.
-func CheckRules(kind connect.PluginKind, props map[string]string) connect.ConfigErrors {
+func checkRules(kind connect.PluginKind, props map[string]string) connect.ConfigErrors {
 	if kind != connect.KindSink {
 		return nil
 	}
@@ -72,6 +72,25 @@ func checkErrorTopic(dlq, topics, regex string) connect.ConfigErrors {
 			"The DLQ topic '%s' may not be matched by the regex ('topics.regex=%s') of the topics consumed by the connector", dlq, regex)})
 	}
 	return errs
+}
+
+// Aliases returns the distinct names in a list such as transforms; none if the list is too long, which its key refuses.
+func Aliases(list string) []string {
+	var all, distinct []string
+	for _, name := range strings.Split(list, ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			all = append(all, name)
+		}
+	}
+	if Oversized(all) != "" {
+		return nil
+	}
+	for _, name := range all {
+		if !slices.Contains(distinct, name) {
+			distinct = append(distinct, name)
+		}
+	}
+	return distinct
 }
 
 // aliases checks a list of names that are part of other keys.

@@ -14,15 +14,15 @@ import (
 // steps creates transforms and predicates.
 func (b *builder) steps() {
 	used := map[string]bool{}
-	for _, alias := range b.framework.List(keyTransforms) {
+	for _, alias := range Aliases(b.p.props[keyTransforms]) {
 		if s, ok := b.step(alias); ok {
 			b.add(s)
+			used[b.p.props["transforms."+alias+".predicate"]] = true
 		}
-		used[b.p.props["transforms."+alias+".predicate"]] = true
 	}
-	for _, alias := range b.framework.List(keyPredicates) {
+	for _, alias := range Aliases(b.p.props[keyPredicates]) {
 		if !used[alias] {
-			b.predicate(keyPredicates, alias) // its configuration is validated as well
+			b.predicate(alias) // its configuration is validated as well
 		}
 	}
 }
@@ -50,7 +50,6 @@ func (p *Plan) Copy(alias string) (*Plan, error) {
 	c := &Plan{Steps: p.Steps, options: p.options, props: p.props}
 	c.options.Log, c.options.Warnings = slog.New(slog.DiscardHandler), nil
 	b := builder{o: &c.options, p: c}
-	b.framework, _ = ConnectorKeys(connect.KindSink).Parse(p.props) // only for the list of predicates
 	s, ok := b.step(alias)
 	if !ok {
 		c.Close()
@@ -64,81 +63,87 @@ func (p *Plan) Copy(alias string) (*Plan, error) {
 func (b *builder) step(alias string) (Step, bool) {
 	prefix := "transforms." + alias + "."
 	frame, errs := connect.Define(TransformKeys(alias)...).Parse(b.p.props)
-	if len(errs) > 0 {
-		b.errs = append(b.errs, errs...)
-		return Step{}, false
-	}
+	b.errs = append(b.errs, errs...)
 	class := frame.String(prefix + "type")
 	plugin := b.o.Plugins.Transform(class)
 	if plugin == nil {
-		var names []string
-		for i := range b.o.Plugins.Transforms {
-			names = append(names, connect.SimpleName(b.o.Plugins.Transforms[i].Class))
-		}
-		b.fail(unknownPlugin(prefix+"type", class, "transform", names))
+		b.missingClass(prefix+"type", class, Classes(b.o.Plugins, connect.KindTransformation))
 		return Step{}, false
 	}
+	predicate := b.predicateOf(prefix)
 	config, ok := b.parse(&plugin.PluginInfo, connect.WithPrefix(b.p.props, prefix), prefix)
-	if !ok {
+	if !ok || len(errs) > 0 {
 		return Step{}, false
 	}
-	t, err := plugin.New(connect.TransformContext{
-		Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.o.Log, Warnings: b.o.Warnings, Stopping: b.o.Stopping, Offline: b.o.Purpose != ToRun,
-		Repartitioned: slices.ContainsFunc(b.p.Steps, func(s Step) bool { return s.Repartition != nil }),
-	})
+	c := b.transformContext(alias, config)
+	c.Repartitioned = slices.ContainsFunc(b.p.Steps, func(s Step) bool { return s.Repartition != nil })
+	s := Step{Alias: alias, Class: plugin.Class, Routes: plugin.Routes, Negate: frame.Bool(prefix + "negate")}
+	var err error
+	if s.Transform, err = plugin.New(c); err == nil {
+		b.made(prefix+"type", s.Transform)
+		s.Declaration = connect.DeclarationOf(s.Transform)
+		err = s.Check(s.Transform)
+	}
 	if err != nil {
 		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error()})
 		return Step{}, false
 	}
-	b.made(prefix+"type", t)
-	s := Step{Alias: alias, Class: plugin.Class, Transform: t, Declaration: connect.DeclarationOf(t), Routes: plugin.Routes, Negate: frame.Bool(prefix + "negate")}
-	if err := s.Check(t); err != nil {
-		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error()})
-		return Step{}, false
-	}
-	if st, ok := t.(connect.Stateful); ok {
+	if st, ok := s.Transform.(connect.Stateful); ok {
 		s.State = &state.Step{Alias: alias, Name: frame.String(prefix + "state.name"), Spec: st.StateSpec(), AllowEmpty: frame.String(prefix+StateMissing) == stateEmpty}
 	}
-	if name := frame.String(prefix + "predicate"); name != "" {
-		s.Predicate, s.PredicateClass = b.predicate(prefix+"predicate", name)
-	} else if s.Negate {
-		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: "negate is set without a predicate", Hint: "set " + prefix + "predicate, or remove " + prefix + "negate"})
+	if predicate != "" {
+		s.Predicate, s.PredicateClass = b.predicate(predicate)
 	}
 	return s, true
 }
 
-func (b *builder) predicate(key, alias string) (connect.Predicate, string) {
-	declared := b.framework.List(keyPredicates)
-	if !slices.Contains(declared, alias) {
-		e := connect.ConfigError{Key: key, Value: alias, Rule: "it is not listed in predicates"}
-		if near := connect.Nearest(alias, declared); near != "" {
-			e.Hint = "did you mean " + near + "?"
-		}
-		b.fail(e)
-		return nil, ""
+// predicateOf returns the alias of a transform's predicate; "" if it has none, or none that exists.
+func (b *builder) predicateOf(prefix string) string {
+	alias, guarded := b.p.props[prefix+"predicate"]
+	if _, negated := b.p.props[prefix+"negate"]; negated && !guarded {
+		b.fail(connect.ConfigError{Key: prefix + "type", Text: "Configuration " + prefix + "negate has no meaning without " + prefix + "predicate"})
 	}
+	declared := Aliases(b.p.props[keyPredicates])
+	if !guarded || slices.Contains(declared, alias) {
+		return alias
+	}
+	e := connect.ConfigError{Key: prefix + "predicate", Value: alias, Rule: "there is no predicate with this alias"}
+	if near := connect.Nearest(alias, declared); near != "" {
+		e.Hint = "did you mean " + near + "?"
+	}
+	b.fail(e)
+	return ""
+}
+
+// predicate creates a predicate, and returns it with its class.
+func (b *builder) predicate(alias string) (connect.Predicate, string) {
 	prefix := "predicates." + alias + "."
-	class := b.p.props[prefix+"type"]
+	frame, errs := connect.Define(PredicateKeys(alias)...).Parse(b.p.props)
+	b.errs = append(b.errs, errs...)
+	class := frame.String(prefix + "type")
 	plugin := b.o.Plugins.Predicate(class)
 	if plugin == nil {
-		var names []string
-		for i := range b.o.Plugins.Predicates {
-			names = append(names, connect.SimpleName(b.o.Plugins.Predicates[i].Class))
-		}
-		b.fail(unknownPlugin(prefix+"type", class, "predicate", names))
+		b.missingClass(prefix+"type", class, Classes(b.o.Plugins, connect.KindPredicate))
 		return nil, ""
 	}
 	config, ok := b.parse(&plugin.PluginInfo, connect.WithPrefix(b.p.props, prefix), prefix)
 	if !ok {
 		return nil, ""
 	}
-	p, err := plugin.New(connect.TransformContext{Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.o.Log, Warnings: b.o.Warnings, Stopping: b.o.Stopping, Offline: b.o.Purpose != ToRun})
+	p, err := plugin.New(b.transformContext(alias, config))
 	if err != nil {
 		b.fail(connect.ConfigError{Key: prefix + "type", Value: class, Rule: err.Error()})
 		return nil, ""
 	}
 	b.made(prefix+"type", p)
 	return p, plugin.Class
+}
+
+func (b *builder) transformContext(alias string, config connect.Config) connect.TransformContext {
+	return connect.TransformContext{
+		Connector: b.o.Connector, Task: b.o.Task, Alias: alias, Config: config, Log: b.o.Log, Warnings: b.o.Warnings, Stopping: b.o.Stopping,
+		Offline: b.o.Purpose != ToRun,
+	}
 }
 
 // checkSinkStep refuses steps of a sink that only sources can have.

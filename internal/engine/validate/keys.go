@@ -69,7 +69,10 @@ func (v *validation) frameworkKeys(kind connect.PluginKind, info *connect.Plugin
 	keys := topicsFirst(slices.Clone(plan.ConnectorKeys(kind).Keys()))
 	versioned(keys, connectorVersion, info.Version)
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
-		headers := key == "header.converter"
+		headers, of := key == "header.converter", connect.KindConverter
+		if headers {
+			of = connect.KindHeaderConverter
+		}
 		def := v.Settings.Converters[key]
 		if def == "" && headers {
 			def = simpleHeaders
@@ -77,7 +80,7 @@ func (v *validation) frameworkKeys(kind connect.PluginKind, info *connect.Plugin
 		if p := v.Plugins.Converter(def); p != nil {
 			def = p.Class
 		}
-		defaulted(keys, key, def, converterClasses(v.Plugins, headers))
+		defaulted(keys, key, def, slices.Sorted(slices.Values(plan.Classes(v.Plugins, of))))
 		used := def
 		if own := v.props[key]; own != "" {
 			used = own
@@ -104,19 +107,6 @@ func topicsFirst(keys []connect.ConfigKey) []connect.ConfigKey {
 	}
 	keys = slices.DeleteFunc(keys, func(k connect.ConfigKey) bool { return k.Name == "topics" || k.Name == "topics.regex" })
 	return slices.Insert(keys, min(at, len(keys)), read...)
-}
-
-// converterClasses returns the sorted classes of converters for values or headers.
-func converterClasses(p *connect.Plugins, headers bool) []string {
-	var out []string
-	for i := range p.Converters {
-		c := &p.Converters[i]
-		if headers && c.NewHeader != nil || !headers && c.New != nil {
-			out = append(out, c.Class)
-		}
-	}
-	slices.Sort(out)
-	return out
 }
 
 // partKeys returns the settings of a transform or predicate, without the prefix. The order is that of

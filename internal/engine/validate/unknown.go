@@ -64,21 +64,10 @@ func (v *validation) declared(key string) bool {
 	return full || short
 }
 
-// withMisspelt adds the misspelt forms that local has to errors about missing settings.
-func (v *validation) withMisspelt(errs connect.ConfigErrors, prefix string, local map[string]string) connect.ConfigErrors {
-	for i := range errs {
-		if _, set := local[errs[i].Key]; set {
-			continue
-		}
-		if hint := v.misspelt(errs[i].Key, prefix, local); hint != "" {
-			errs[i].Hint = hint
-		}
-	}
-	return errs
-}
-
 // misspelt looks for a misspelt form of a missing setting among the undeclared ones.
-func (v *validation) misspelt(missing, prefix string, local map[string]string) (hint string) {
+func (v *validation) misspelt(key string) (hint string) {
+	prefix := v.scopeOf(key, nil).prefix
+	missing, local := strings.TrimPrefix(key, prefix), connect.WithPrefix(v.props, prefix)
 	var strange []string
 	for _, name := range slices.Sorted(maps.Keys(local)) {
 		if v.renamed[prefix+name] == prefix+missing {
@@ -96,14 +85,20 @@ func (v *validation) misspelt(missing, prefix string, local map[string]string) (
 	return ""
 }
 
-// unknown returns the warning about an undeclared setting; "" if it may have an effect.
-func (v *validation) unknown(key string, names []string) string {
+// scopeOf returns the narrowest scope that has a setting. names are those of the connector as a whole.
+func (v *validation) scopeOf(key string, names []string) scope {
 	in := scope{names: names, strict: true}
 	for _, s := range v.scopes {
 		if strings.HasPrefix(key, s.prefix) && len(s.prefix) > len(in.prefix) {
 			in = s
 		}
 	}
+	return in
+}
+
+// unknown returns the warning about an undeclared setting; "" if it may have an effect.
+func (v *validation) unknown(key string, names []string) string {
+	in := v.scopeOf(key, names)
 	e := connect.ConfigError{Key: key, Text: fmt.Sprintf("Unknown configuration %q", key)}
 	if now := v.renamed[key]; now != "" {
 		e.Hint = "it is a setting of earlier versions and has no effect: use " + now

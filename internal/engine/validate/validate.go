@@ -3,6 +3,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -97,28 +98,18 @@ func (o *Validator) check(props map[string]string, pending map[string]bool) (*Co
 	}
 	v.renamed = info.Renamed
 	v.declare(props, v.frameworkKeys(kind, info), "", true)
-	v.checkFramework(kind)
 	v.chain()
 	v.declare(props, info.Config.Keys(), "", false)
-	if cfg, errs := info.Config.Parse(props); len(errs) == 0 && info.Validate != nil {
-		v.addErrors(v.withMisspelt(info.Validate(cfg), "", cfg.Raw()), "")
-	}
-	v.converters()
-	v.overrides(o.Override)
+	v.converters(kind)
 	v.topicCreation(kind)
+	v.build()
+	v.overrides(o.Override)
 	v.checkGroup(kind)
-	if !v.failed() {
-		v.task()
-	}
 	v.warnUnknown(append(plan.ConnectorKeys(kind).Spellings(), info.Config.Spellings()...), info.Prefixes)
 	for _, c := range v.infos.Configs {
 		v.infos.ErrorCount += len(c.Value.Errors)
 	}
 	return &v.infos, nil
-}
-
-func (v *validation) failed() bool {
-	return slices.ContainsFunc(v.infos.Configs, func(c ConfigInfo) bool { return len(c.Value.Errors) > 0 })
 }
 
 // FindConnector returns the source or sink of a class; nil if there is none.
@@ -134,13 +125,8 @@ func FindConnector(plugins *connect.Plugins, class string) (connect.PluginKind, 
 
 // UnknownConnector names the nearest class first, then all of them.
 func UnknownConnector(plugins *connect.Plugins, class string) string {
-	var names, simple []string
-	for i := range plugins.Sources {
-		names = append(names, plugins.Sources[i].Class)
-	}
-	for i := range plugins.Sinks {
-		names = append(names, plugins.Sinks[i].Class)
-	}
+	var simple []string
+	names := append(plan.Classes(plugins, connect.KindSource), plan.Classes(plugins, connect.KindSink)...)
 	for _, n := range names {
 		simple = append(simple, strings.TrimSuffix(connect.SimpleName(n), "Connector"))
 	}
@@ -154,10 +140,10 @@ func UnknownConnector(plugins *connect.Plugins, class string) string {
 	return fmt.Sprintf("Failed to find any class that implements Connector and which name matches %s%s, available connectors are: %s", class, hint, strings.Join(names, ", "))
 }
 
-// declare adds settings with their values and errors. local has the properties with this prefix,
+// declare adds settings with their values. local has the properties with this prefix,
 // which is removed from their names.
 func (v *validation) declare(local map[string]string, keys []connect.ConfigKey, prefix string, groups bool) {
-	parsed, errs := connect.Define(keys...).Parse(local)
+	parsed, _ := connect.Define(keys...).Parse(local)
 	local = parsed.Raw()
 	positions := map[string]int{}
 	for i := range keys {
@@ -173,7 +159,6 @@ func (v *validation) declare(local map[string]string, keys []connect.ConfigKey, 
 		v.index[prefix+k.Name] = len(v.infos.Configs)
 		v.infos.Configs = append(v.infos.Configs, ConfigInfo{define(k, prefix, order), value(k, prefix, local)})
 	}
-	v.addErrors(v.withMisspelt(errs, prefix, local), prefix)
 }
 
 // define describes a setting; position is its position in its group.
@@ -228,8 +213,12 @@ func value(k *connect.ConfigKey, prefix string, local map[string]string) ConfigV
 }
 
 // addErrors adds errors to their settings. Undeclared settings get an entry of their own.
-func (v *validation) addErrors(errs connect.ConfigErrors, prefix string) {
-	for _, e := range errs.WithKeyPrefix(prefix) {
+func (v *validation) addErrors(errs connect.ConfigErrors) {
+	for _, e := range errs {
+		_, set := v.props[e.Key]
+		if _, short := v.props[strings.TrimSuffix(e.Key, ".ms")]; !set && !short {
+			e.Hint = cmp.Or(v.misspelt(e.Key), e.Hint)
+		}
 		if i, ok := v.index[e.Key]; ok && e.Text == "" && v.isList(i) {
 			parts := strings.Split(e.Value, ",")
 			for i := range parts {
@@ -270,15 +259,6 @@ func (v *validation) add(key, text string) {
 	}
 	e := &v.infos.Configs[i].Value.Errors
 	*e = append(*e, text)
-}
-
-// checkFramework checks rules that involve several settings of the framework.
-func (v *validation) checkFramework(kind connect.PluginKind) {
-	if name, ok := v.props["name"]; ok && strings.TrimSpace(name) == "" {
-		i := v.index["name"]
-		v.infos.Configs[i].Value.Errors = []string{"Invalid value  for configuration name: String may not be empty"}
-	}
-	v.addErrors(plan.CheckRules(kind, v.props), "")
 }
 
 // Describe describes settings for GET /connector-plugins/{plugin}/config.

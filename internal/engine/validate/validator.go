@@ -25,8 +25,8 @@ func TooManyKeys() error {
 	return problem.BadRequest("The connector configuration exceeds the limit of %d settings", MostKeys)
 }
 
-// Validator validates connector configurations. It also creates the task, so that it accepts exactly
-// what the worker can run. It is immutable and does not connect to other systems.
+// Validator validates connector configurations. The mistakes are those that plan.Build finds, so that it accepts
+// exactly what the worker can run. It is immutable and does not connect to other systems.
 type Validator struct {
 	Plugins  *connect.Plugins
 	Override OverridePolicy
@@ -94,8 +94,8 @@ func (i *ConfigInfos) Declares(key string) bool {
 	return slices.ContainsFunc(i.Configs, func(c ConfigInfo) bool { return c.Value.Name == key && c.Definition != nil })
 }
 
-// task creates a task as the worker does, and adds its errors.
-func (v *validation) task() {
+// build builds the plan as a task does, and adds its errors and warnings.
+func (v *validation) build() {
 	warnings := connect.NewWarnings(slog.New(slog.DiscardHandler))
 	p, err := plan.Build(plan.Options{Connector: v.props["name"], Group: v.Group, Config: v.props, Plugins: v.Plugins, Worker: v.Settings, Warnings: warnings, Purpose: plan.ToValidate})
 	if err == nil {
@@ -109,10 +109,13 @@ func (v *validation) task() {
 	var errs connect.ConfigErrors
 	switch {
 	case errors.As(err, &errs):
-		v.addErrors(errs, "")
+		v.addErrors(errs)
 	case err != nil:
 		text, _, _ := strings.Cut(err.Error(), "\n")
 		v.add("connector.class", "Creating the task failed: "+text)
+	}
+	if name, ok := v.props["name"]; ok && strings.TrimSpace(name) == "" {
+		v.infos.Configs[v.index["name"]].Value.Errors = []string{"Invalid value  for configuration name: String may not be empty"}
 	}
 }
 
