@@ -4,6 +4,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -135,4 +136,32 @@ func TestCommandsQuoteNoValuesOfBrokenFiles(t *testing.T) {
 		shell := offlineShell(t, map[string]string{c.file: c.text})
 		wantNoSecret(t, shell, c.says, "validate "+c.file, "explain "+c.file, "doctor "+c.file, "run --dry-run 1 "+c.file, "validate -c "+c.file, "run --dry-run 1 c.json -c "+c.file)
 	}
+}
+
+// A tap has the same errors of transforms as a dry run.
+func TestTapHidesSecretsInErrors(t *testing.T) {
+	t.Parallel()
+	d := harness.Start(t, harness.Settings{})
+	c := harness.NewShell(t, d)
+	file := filepath.Join(c.Dir, "in.txt")
+	harness.WriteFile(t, file, "")
+	d.Create("c", harness.Config{
+		"connector.class": "FileStreamSource", "file": file, "topic": d.Name("out"), "errors.tolerance": "all",
+		"transforms": "a", "transforms.a.type": "Map", "transforms.a.value": `int("` + secretURL + `/" + value)`,
+	})
+	d.WaitTasks("c", 1, "RUNNING")
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		wantNoSecret(t, c, `"`+shownURL+`/a" is not a 64-bit integer`, "tap c -n 1")
+	}()
+	d.Eventually("the tap ends", func() error {
+		harness.AppendFile(t, file, "a\n")
+		select {
+		case <-ended:
+			return nil
+		default:
+			return errors.New("it is still open")
+		}
+	})
 }

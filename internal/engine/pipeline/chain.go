@@ -3,6 +3,7 @@
 package pipeline
 
 import (
+	"errors"
 	"time"
 
 	"github.com/connectd/connectd/connect"
@@ -233,7 +234,7 @@ func (c *chain) passOn(i int, r *connect.Record) {
 // failAt records that a step has failed.
 func (c *chain) failAt(i int, err error) {
 	if c.trace != nil && c.failed == nil {
-		c.trace.Fail(i, err)
+		c.trace.Fail(i, errors.New(c.pipeline.errors.redacted(err.Error())))
 	}
 	c.steps[i].calls.Failures++
 	c.fail(c.steps[i].Class, err)

@@ -33,7 +33,7 @@ func (p *Pipeline) endTrace(f *Failure) {
 	p.chain.trace = nil
 	var failed *trace.Error
 	if f != nil {
-		failed = &trace.Error{Stage: string(f.Stage), Message: f.Err.Error()}
+		failed = &trace.Error{Stage: string(f.Stage), Message: p.errors.redacted(f.Err.Error())}
 	}
 	if p.current.Index < 0 {
 		recorder.End(trace.Origin{}, failed, nil)
