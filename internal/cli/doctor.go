@@ -19,10 +19,10 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 	"github.com/connectd/connectd/internal/server"
 )
 

@@ -18,8 +18,8 @@ var onlyWarnings = []string{
 	"internal/engine/control/", "internal/engine/plan/", "internal/engine/pipeline/", "internal/engine/commit/",
 	"internal/engine/inputs/", "internal/engine/source/", "internal/engine/sink/", "internal/engine/dryrun/", "internal/engine/task/",
 	"internal/engine/state/", "internal/engine/worker/",
-	"internal/engine/secrets/", "internal/engine/validate/", "internal/engine/catalog/", "internal/engine/offsets/", "internal/engine/resources/",
-	"internal/engine/topicadmin/", "internal/engine/replay/", "internal/engine/status/", "internal/engine/live/", "internal/engine/admin/",
+	"internal/engine/secrets/", "internal/engine/validate/", "internal/engine/worker/catalog/", "internal/engine/worker/offsets/", "internal/engine/worker/resources/",
+	"internal/engine/worker/topicadmin/", "internal/engine/worker/replay/", "internal/engine/worker/status/", "internal/engine/worker/live/", "internal/engine/worker/admin/",
 }
 
 // mayBeLogged are the messages that may be logged as errors there, with the reason.

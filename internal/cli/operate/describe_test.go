@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/engine/pipeline"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // javaTrace is what Kafka Connect reports for a record that a converter cannot read.

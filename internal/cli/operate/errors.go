@@ -15,8 +15,8 @@ import (
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func newErrors() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/replay"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
 )
 
 // replayQuery has the flags of errors that are about replays.

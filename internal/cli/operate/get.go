@@ -14,9 +14,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func newGet(plugins func() *connect.Plugins) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/resources"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
 )
 
 func newLeftovers() *cobra.Command {

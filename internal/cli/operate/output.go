@@ -14,7 +14,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // formats are the values of --output.

@@ -14,7 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
 )
 
 func newPatch(plugins func() *connect.Plugins) *cobra.Command {

@@ -20,7 +20,7 @@ import (
 
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/cli/exit"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func newTop() *cobra.Command {

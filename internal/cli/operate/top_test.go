@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func TestFrame(t *testing.T) {

@@ -11,8 +11,9 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/commit"
 	"github.com/connectd/connectd/internal/engine/inputs"
-	"github.com/connectd/connectd/internal/engine/replay"
+	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
 	"github.com/connectd/connectd/internal/kafka"
 )
 
@@ -34,7 +35,7 @@ func (p *Plan) findRead(context.Context) error {
 		if p.o.Plugins.Source(s.Config["connector.class"]) != nil {
 			continue
 		}
-		for _, at := range p.groups[groupOf(name, s.Config)] {
+		for _, at := range p.groups[plan.ConsumerGroup(name, s.Config)] {
 			add(at)
 		}
 	}
@@ -58,14 +59,6 @@ func (p *Plan) findGroups(context.Context) error {
 		}
 	}
 	return nil
-}
-
-// groupOf returns the consumer group of a sink.
-func groupOf(connector string, config map[string]string) string {
-	if g := config["consumer.override.group.id"]; g != "" {
-		return g
-	}
-	return "connect-" + connector
 }
 
 // translate returns the source offsets for the target. id returns the ids of topics there.

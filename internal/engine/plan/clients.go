@@ -104,13 +104,13 @@ func (p *Plan) TransactionTimeout() (time.Duration, error) {
 	return min(d, maxTransactionTimeout), nil
 }
 
-// ConsumerGroup returns the consumer group, which has the same name as in Kafka Connect.
-func (p *Plan) ConsumerGroup() string {
-	if g := p.props["consumer.override.group.id"]; g != "" {
-		return g
-	}
-	return "connect-" + p.Connector
+// ConsumerGroup returns the consumer group of a sink with a configuration, which has the same name as in Kafka Connect.
+func ConsumerGroup(connector string, config map[string]string) string {
+	return cmp.Or(config[consumerOverride+"group.id"], "connect-"+connector)
 }
+
+// ConsumerGroup returns that of the plan's connector.
+func (p *Plan) ConsumerGroup() string { return ConsumerGroup(p.Connector, p.props) }
 
 // ConsumerProps returns the properties of a sink's consumer, without those that all clients of the worker have.
 func (p *Plan) ConsumerProps() map[string]string {

@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/rest/access"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 )
 
 // handledBy says which worker of the group handles a request.

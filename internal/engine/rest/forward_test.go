@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/admin"
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

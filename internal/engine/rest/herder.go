@@ -6,18 +6,18 @@ import (
 	"context"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/live"
-	"github.com/connectd/connectd/internal/engine/replay"
-	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/live"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 )
 
 // Herder has the parts of a worker that handle the requests.

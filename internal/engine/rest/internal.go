@@ -16,7 +16,7 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // internalPath is the prefix of requests that workers send in their own name, for what only the worker that runs a task

@@ -12,9 +12,9 @@ import (
 	"sync"
 
 	"github.com/connectd/connectd/internal/coalesce"
-	"github.com/connectd/connectd/internal/engine/admin"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // listConnectors returns the names of all connectors, or their details if the expand parameter is set. Many clients poll

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/admin"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker/live"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )

@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest/access"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 )
 
 // Headers that are forwarded with requests, and returned with their responses. CORS headers and those of

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/replay"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
 )
 
 func (h *herder) Replay(_ context.Context, name string, q replay.ReplayRequest) (replay.Replay, error) {

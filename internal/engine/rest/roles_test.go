@@ -16,11 +16,11 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/live"
+	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/testkit"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // signalRequest is the body of POST /connectors/{name}/signals.

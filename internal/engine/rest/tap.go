@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker/live"
 )
 
 // Limits of a tap, and what it has by default.

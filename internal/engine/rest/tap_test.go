@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker/live"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

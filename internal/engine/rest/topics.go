@@ -9,9 +9,9 @@ import (
 
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/replay"
 	"github.com/connectd/connectd/internal/engine/rest/access"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 )
 
 func getAllTopics(ctx context.Context, h *Herder, _ *http.Request) (any, error) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func (h *herder) Overview(since int64) status.Overview {

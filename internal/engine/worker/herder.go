@@ -5,15 +5,15 @@ package worker
 import (
 	"context"
 
-	"github.com/connectd/connectd/internal/engine/admin"
-	"github.com/connectd/connectd/internal/engine/catalog"
-	"github.com/connectd/connectd/internal/engine/live"
-	"github.com/connectd/connectd/internal/engine/offsets"
-	"github.com/connectd/connectd/internal/engine/replay"
-	"github.com/connectd/connectd/internal/engine/resources"
-	"github.com/connectd/connectd/internal/engine/status"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
+	"github.com/connectd/connectd/internal/engine/worker/live"
+	"github.com/connectd/connectd/internal/engine/worker/offsets"
+	"github.com/connectd/connectd/internal/engine/worker/replay"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 )
 
 // Herder is a running Worker, and the parts that handle the requests of the REST API for it. None of them knows the Worker.

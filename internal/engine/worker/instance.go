@@ -12,12 +12,12 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/engine/catalog"
-	"github.com/connectd/connectd/internal/engine/offsets"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
+	"github.com/connectd/connectd/internal/engine/worker/offsets"
 )
 
 // instance is the plugin's connect.Connector, which plans the tasks. Only the leader of the group has one.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
-	"github.com/connectd/connectd/internal/engine/offsets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
+	"github.com/connectd/connectd/internal/engine/worker/offsets"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"

@@ -12,10 +12,10 @@ import (
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/engine/status"
 	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 	"github.com/connectd/connectd/internal/kafka"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 func (c *connector) instanceStatus(state topics.State, trace string) topics.InstanceStatus {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/metrics"
-	"github.com/connectd/connectd/internal/engine/status"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -12,13 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/group"
-	"github.com/connectd/connectd/internal/engine/live"
 	"github.com/connectd/connectd/internal/engine/problem"
 	enginetask "github.com/connectd/connectd/internal/engine/task"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
+	"github.com/connectd/connectd/internal/engine/worker/live"
 )
 
 // Worker runs the connectors of the config topic. Its methods are safe for concurrent use.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 )
 
 // Anonymous is the name of a user who has neither a password nor a client certificate, as in Kafka.

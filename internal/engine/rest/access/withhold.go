@@ -8,8 +8,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/pipeline"
-	"github.com/connectd/connectd/internal/engine/resources"
-	"github.com/connectd/connectd/internal/engine/status"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/engine/worker/status"
 )
 
 // This file removes what may be content of records from the responses for users without the right "records".

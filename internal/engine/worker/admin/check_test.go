@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
-	"github.com/connectd/connectd/internal/engine/resources"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
+	"github.com/connectd/connectd/internal/engine/worker/resources"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"
 )

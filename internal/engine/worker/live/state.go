@@ -11,10 +11,10 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/state/taskstate"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 

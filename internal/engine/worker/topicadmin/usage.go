@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/state"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 )
 
 // OwnTopics are the topics that belong to some connectors, but are not among their active topics. Anybody can write the name

@@ -3,8 +3,8 @@
 package live
 
 import (
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 )
 
 // Tasks passes requests to the tasks that run on one worker.

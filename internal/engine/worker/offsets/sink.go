@@ -198,12 +198,7 @@ func (e *Editor) initialOffsets(ctx context.Context, s topics.ConnectorState, pa
 	return out, nil
 }
 
-func groupOf(s topics.ConnectorState) string {
-	if g := s.Config["consumer.override.group.id"]; g != "" {
-		return g
-	}
-	return "connect-" + s.Config["name"]
-}
+func groupOf(s topics.ConnectorState) string { return plan.ConsumerGroup(s.Config["name"], s.Config) }
 
 func sinkPartition(v connect.Value) (kafka.TopicPartition, error) {
 	if v.IsNull() {

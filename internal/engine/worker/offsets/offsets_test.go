@@ -11,8 +11,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker/brokertest"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/testkit"

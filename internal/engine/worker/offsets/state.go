@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/catalog"
 	"github.com/connectd/connectd/internal/engine/commit"
 	"github.com/connectd/connectd/internal/engine/inputs"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/kafka"
 )

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
 )
 
 // TestFilesAreComparedOffline has the exclusive resource that the setting file names.

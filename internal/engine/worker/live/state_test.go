@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/browse"
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/state"
-	"github.com/connectd/connectd/internal/engine/topicadmin"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
+	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
 	"github.com/connectd/connectd/internal/testkit"
 )
 

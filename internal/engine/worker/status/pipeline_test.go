@@ -6,10 +6,10 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/connectd/connectd/internal/engine/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/engine/metrics"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/engine/worker/catalog/catalogtest"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/transforms"
 )
