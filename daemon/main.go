@@ -19,8 +19,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 )
 

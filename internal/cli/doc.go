@@ -10,6 +10,6 @@
 //     a cobra.Command, and list that in root.go. explain.go is a short example. settings.go has the flags for worker
 //     settings, and package server turns these into what the engine needs.
 //
-// Return the errors of exit/, which set the exit code, and call a worker with client/. `make reference` adds the command
+// Return the errors of internal/exit, which set the exit code, and call a worker with client/. `make reference` adds the command
 // to docs/reference/cli.md.
 package cli

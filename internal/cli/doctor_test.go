@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 )
 

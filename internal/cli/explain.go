@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 )
 

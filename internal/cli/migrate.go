@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/migrate"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/server"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/testkit"
 	"github.com/connectd/connectd/internal/version"
 )

@@ -25,9 +25,9 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/topics"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 	"github.com/connectd/connectd/internal/ui"
 )

@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/dryrun"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 )
 

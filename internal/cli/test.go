@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/dryrun"
 	"github.com/connectd/connectd/internal/engine/plan"
+	"github.com/connectd/connectd/internal/exit"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/internal/server"
 	"github.com/connectd/connectd/internal/textfile"

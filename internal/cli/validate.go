@@ -10,9 +10,9 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server"
 )
 

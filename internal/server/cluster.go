@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/kafka"
 )
 

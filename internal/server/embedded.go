@@ -15,7 +15,7 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/internal/broker"
 	"github.com/connectd/connectd/internal/broker/store"
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/logging"
 	"github.com/connectd/connectd/internal/server/datadir"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/java/javakeystore"
 	"github.com/connectd/connectd/internal/java/javatls"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/secrets"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/kafka"
 	"github.com/connectd/connectd/internal/process"
 )

@@ -12,7 +12,6 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/control"
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/rest"
@@ -20,6 +19,7 @@ import (
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/validate"
 	"github.com/connectd/connectd/internal/engine/worker"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/server/datadir"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/config"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/rest"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/registry"
 	"github.com/connectd/connectd/internal/registry/server"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // LoadSettings loads the worker settings, and returns them with those that are ignored. The error lists all invalid ones.

@@ -85,65 +85,13 @@ func (s source) imports() []string {
 	return paths
 }
 
-// mayNot lists which part of the house must not import which: the engine, the
-// connectors and the transforms do not know each other, and leaves do not know the
-// engine. Tests are free.
-var mayNot = []struct {
-	from []string
-	what []string
-}{
-	{[]string{"internal/recordbatch", "internal/compression"}, []string{"internal/kafka", "internal/broker", "internal/engine/"}},
-	{[]string{"internal/broker"}, []string{"internal/kafka"}},
-	{[]string{"connect/"}, []string{"internal/", "connectors/", "transforms", "cmd/", "config", "daemon"}},
-	{[]string{"internal/"}, []string{"connectors/", "transforms", "cmd/", "daemon", "examples/"}},
-	{[]string{"connectors/"}, []string{"internal/engine/", "internal/broker", "transforms", "config", "daemon"}},
-	{[]string{"transforms"}, []string{"internal/engine/", "internal/broker", "internal/kafka", "connectors/", "config", "daemon"}},
-	{[]string{"daemon"}, []string{"connectors/", "transforms", "cmd/"}},
-	{[]string{"internal/kafka", "internal/format", "internal/expr", "internal/broker", "internal/java", "internal/debezium", "internal/registry"}, []string{"internal/engine/"}},
-	{[]string{"internal/engine/state", "internal/engine/metrics"}, []string{"internal/engine/runtime", "internal/engine/worker", "internal/engine/rest", "internal/engine/topics"}},
-	{[]string{"internal/engine/state/changelog/", "internal/engine/state/extsort/"}, []string{"internal/"}},
-	{[]string{"internal/engine/runtime"}, []string{"internal/engine/worker", "internal/engine/rest", "internal/broker"}},
-	{[]string{"internal/engine/topics"}, []string{"internal/engine/runtime", "internal/engine/worker", "internal/engine/rest", "internal/broker"}},
-}
-
-func TestImportsPointInward(t *testing.T) {
+// TestContractImportsTheStandardLibraryOnly keeps plugins free of our dependencies. For all other directories, see
+// TestImportsFollowTheDiagram.
+func TestContractImportsTheStandardLibraryOnly(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.isTest() || isTestSupport(s.path) {
-			continue
-		}
 		for _, path := range s.imports() {
-			if s.dir() == "connect" && strings.Contains(strings.Split(path, "/")[0], ".") {
-				t.Errorf("%s imports %s: the contract imports the standard library only", s.path, path)
-			}
-			inside, ours := strings.CutPrefix(path, module)
-			if !ours {
-				continue
-			}
-			for _, rule := range mayNot {
-				if hasAnyPrefix(s.path, rule.from) && hasAnyPrefix(inside, rule.what) {
-					t.Errorf("%s imports %s", s.path, inside)
-				}
-			}
-		}
-	}
-}
-
-// programLayers make a program of the rest, from the bottom up. Each imports only those before it, and nothing else in
-// the binary imports them.
-var programLayers = []string{"config", "internal/cli/exit", "internal/server/datadir", "internal/server", "internal/cli/client", "internal/cli/operate", "internal/cli", "daemon", "cmd/connectd"}
-
-func TestProgramLayersPointDownward(t *testing.T) {
-	for _, s := range sources(t) {
-		if s.isTest() || isTestSupport(s.path) || strings.HasPrefix(s.path, "examples/") {
-			continue
-		}
-		layer := slices.Index(programLayers, s.dir())
-		if layer < 0 && hasAnyPrefix(s.path, []string{"internal/cli/", "internal/server/"}) {
-			t.Errorf("%s is in a package that programLayers does not list", s.path)
-		}
-		for _, path := range s.imports() {
-			if other, ours := strings.CutPrefix(path, module); ours && slices.Index(programLayers, other) > layer {
-				t.Errorf("%s imports %s, which is above it", s.path, other)
+			if s.dir() == "connect" && !s.isTest() && strings.Contains(strings.Split(path, "/")[0], ".") {
+				t.Errorf("%s imports %s", s.path, path)
 			}
 		}
 	}
@@ -183,18 +131,7 @@ func TestPostgresLayersPointDownward(t *testing.T) {
 
 // isTestSupport names the packages that exist for tests and may look everywhere.
 func isTestSupport(path string) bool {
-	return strings.HasPrefix(path, "connect/connecttest/") || strings.HasPrefix(path, "internal/broker/brokertest/") || strings.Contains(path, "/catalogtest/") || strings.HasPrefix(path, "internal/testkit/") || strings.HasPrefix(path, "internal/postgres/pgtest/") ||
-		strings.HasPrefix(path, "transforms/internal/steptest/") ||
-		strings.HasPrefix(path, "internal/registry/registrytest/") || strings.HasPrefix(path, "test/") || strings.HasPrefix(path, "bench/")
-}
-
-func hasAnyPrefix(path string, prefixes []string) bool {
-	for _, p := range prefixes {
-		if strings.HasPrefix(path, p) {
-			return true
-		}
-	}
-	return false
+	return strings.Contains(path, "test/") || strings.HasPrefix(path, "internal/testkit/") || strings.HasPrefix(path, "bench/")
 }
 
 // usedBy names the only directory that may import each dependency.

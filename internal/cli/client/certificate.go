@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"os"
 
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // CertificateVariable is the environment variable with a PEM file that has a client certificate and its key.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // AddressVariable is the environment variable with the address of the worker.

@@ -19,8 +19,8 @@ import (
 	"github.com/connectd/connectd/config"
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/validate"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // extensions are those of the connector files in a directory.

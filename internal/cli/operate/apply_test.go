@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // TestApplyKeepsChangesOfOthers changes a connector after the plan was made.

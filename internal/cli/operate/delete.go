@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/worker/resources"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // dropEffect says what dropping means for a connector.

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 func newErrors() *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/worker/replay"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // replayQuery has the flags of errors that are about replays.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/worker/admin"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 func newPatch(plugins func() *connect.Plugins) *cobra.Command {

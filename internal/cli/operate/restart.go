@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 func newRestart() *cobra.Command {

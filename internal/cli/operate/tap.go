@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 // tapQuery has the flags of tap.

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/connectd/connectd/internal/backoff"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/worker/status"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 func newTop() *cobra.Command {

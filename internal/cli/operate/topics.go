@@ -15,10 +15,10 @@ import (
 
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/trace"
 	"github.com/connectd/connectd/internal/engine/worker/topicadmin"
+	"github.com/connectd/connectd/internal/exit"
 )
 
 func newTopics() *cobra.Command {

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
-	"github.com/connectd/connectd/internal/cli/exit"
 	"github.com/connectd/connectd/internal/engine/browse"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/textfile"
 )
 

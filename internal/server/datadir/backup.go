@@ -17,7 +17,7 @@ import (
 
 	"github.com/connectd/connectd/internal/backup"
 	"github.com/connectd/connectd/internal/broker/store"
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/process"
 	"github.com/connectd/connectd/internal/version"
 )

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/connectd/connectd/internal/cli/exit"
+	"github.com/connectd/connectd/internal/exit"
 	"github.com/connectd/connectd/internal/process"
 )
 
