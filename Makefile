@@ -22,7 +22,7 @@ GO_TEST := $(GO) test -count=1 -vet=off -timeout 40m
 TEST    := $(GO_TEST) -p 3 -parallel 4
 # The tests of whole daemons, in test/, the longest area first. Two areas run at once with two tests each: more than
 # four tests would starve the daemons on two cores.
-AREAS        := cdc streams faults group cli sinks rest mirror formats
+AREAS        := cdc cli faults sinks streams rest mirror group formats
 TEST_DAEMONS := $(GO_TEST) -p 2 -parallel 2
 # Tests that need more than Go, or that are not deterministic, have a build tag and a target of their own.
 TAGS := browser,clients,cluster,extensions,kerberos,long,referee

@@ -22,7 +22,7 @@ func TestExampleConnectors(t *testing.T) {
 	pg.Do("CREATE TABLE orders (id int PRIMARY KEY, customer text); INSERT INTO orders VALUES (1, 'ann')")
 	d := harness.New(t, harness.Settings{
 		Properties: map[string]string{"embedded.broker.listener": "127.0.0.1:0"},
-		Within:     []string{"sh", "-c", `cd .. && exec "$@"`, "sh"},
+		Within:     []string{"sh", "-c", `cd ../.. && exec "$@"`, "sh"},
 	})
 	d.Unset("bootstrap.servers") // the topics have the names of the examples
 	d.Start()
