@@ -35,7 +35,6 @@ const (
 	CodeGroupIDNotFound        Code = 69
 	CodeInvalidRecord          Code = 87
 	CodeProducerFenced         Code = 90
-	CodeUnknownTopicID         Code = 100
 	CodeTransactionalIDUnknown Code = 105
 )
 
