@@ -10,6 +10,7 @@ require (
 	github.com/bufbuild/protocompile v0.14.1
 	github.com/chromedp/chromedp v0.24.8
 	github.com/cockroachdb/pebble/v2 v2.1.7
+	github.com/dlclark/regexp2/v2 v2.15.0
 	github.com/expr-lang/expr v1.18.2
 	github.com/git-pkgs/purl v0.3.0
 	github.com/google/go-cmp v0.7.0

@@ -144,7 +144,9 @@ func (k *checkpointTask) update(ctx context.Context) error {
 	}
 	failed := map[string]string{}
 	for _, group := range groups {
-		if !k.groups.MatchString(group) {
+		if matches, err := k.groups.Match(group); err != nil {
+			return fmt.Errorf("%s and %s: %w", groupsKey, groupsExcludeKey, err)
+		} else if !matches {
 			continue
 		}
 		offsets, err := k.offsets(ctx, k.source, group)
@@ -153,7 +155,11 @@ func (k *checkpointTask) update(ctx context.Context) error {
 			continue
 		}
 		for _, o := range offsets {
-			k.translate(group, o)
+			if matches, err := k.topics.Match(o.Topic); err != nil {
+				return fmt.Errorf("select topics: %w", err)
+			} else if matches {
+				k.translate(group, o)
+			}
 		}
 	}
 	if ctx.Err() == nil {
@@ -181,9 +187,6 @@ func (k *checkpointTask) offsets(ctx context.Context, cluster *kafka.Cluster, gr
 // translate adds a checkpoint to pending if it is newer than the last one. As in MirrorMaker, the translated offset
 // only goes back if the group's offset does or if the topic is copied again.
 func (k *checkpointTask) translate(group string, o kafka.TopicOffset) {
-	if !k.topics.MatchString(o.Topic) {
-		return
-	}
 	downstream, ok := k.translator.translate(o.TopicPartition, o.Offset)
 	if !ok {
 		return

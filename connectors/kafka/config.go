@@ -102,8 +102,10 @@ const ruleLoop = "must not be a topic that is read if source and target are the 
 func checkLoop(c connect.Config, topics []string, regex string) connect.ConfigErrors {
 	to := c.String(topicKey)
 	loops := to == topicReference || slices.ContainsFunc(topics, func(t string) bool { return slices.Contains(topics, strings.ReplaceAll(to, topicReference, t)) })
-	if re, err := javaregex.Compile(regex); regex != "" && err == nil {
-		loops = loops || re.MatchString(to)
+	if re, err := javaregex.Compile(regex); regex != "" && err == nil && !loops {
+		if loops, err = re.Match(to); err != nil {
+			return connect.ConfigErrors{{Key: regexKey, Value: regex, Rule: err.Error()}}
+		}
 	}
 	if loops {
 		return connect.ConfigErrors{{Key: topicKey, Value: to, Rule: ruleLoop, Hint: "use a different name, such as " + topicReference + "-copy"}}

@@ -267,14 +267,18 @@ func copiedConfigs(ctx context.Context, c connect.Config, cluster *kafka.Cluster
 		return nil, nil
 	}
 	all, err := cluster.TopicOverrides(ctx, topics)
+	var m javaregex.Matcher
 	for _, expr := range c.List(propertiesKey) {
 		re, err := javaregex.Compile(expr)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", propertiesKey, err)
 		}
 		for _, configs := range all {
-			maps.DeleteFunc(configs, func(name, _ string) bool { return re.MatchString(name) })
+			maps.DeleteFunc(configs, func(name, _ string) bool { return m.Match(re, name) })
 		}
+	}
+	if err := m.Err(); err != nil {
+		return nil, fmt.Errorf("%s: %w", propertiesKey, err)
 	}
 	return all, err
 }

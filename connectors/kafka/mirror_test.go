@@ -52,7 +52,9 @@ func TestMirroredTopics(t *testing.T) {
 			testkit.Must(t, validateMirror(cfg).OrNil())
 			re, err := javaregex.Compile(topicPattern(cfg))
 			testkit.Must(t, err)
-			got := slices.DeleteFunc(slices.Clone(all), func(topic string) bool { return !re.MatchString(topic) })
+			var m javaregex.Matcher
+			got := slices.DeleteFunc(slices.Clone(all), func(topic string) bool { return !m.Match(re, topic) })
+			testkit.Must(t, m.Err())
 			if diff := cmp.Diff(strings.Fields(c.want), got); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}

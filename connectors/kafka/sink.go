@@ -162,7 +162,10 @@ func (s *sinkTask) Open(_ context.Context, assigned []connect.TopicOffset) error
 		return err
 	}
 	for _, a := range assigned {
-		if to := s.target(a.Topic); re.MatchString(to) {
+		to := s.target(a.Topic)
+		if loops, err := re.Match(to); err != nil {
+			return fmt.Errorf("%s: %w", regexKey, err)
+		} else if loops {
 			return connect.ConfigErrors{{Key: regexKey, Value: regex, Rule: "the connector would read " + to + ", its copy of " + a.Topic + ", and copy it again",
 				Hint: "use an expression that does not match " + to + ", or KafkaSource, which excludes its own topics"}}
 		}

@@ -153,7 +153,9 @@ func (s *source) partitions(ctx context.Context) ([]kafka.TopicPartition, error)
 		if err != nil {
 			return nil, err
 		}
-		topics = s.matching(all)
+		if topics, err = s.matching(all); err != nil {
+			return nil, fmt.Errorf("%s: %w", regexKey, err)
+		}
 	}
 	sizes, err := s.cluster.Find(ctx, topics)
 	var out []kafka.TopicPartition
@@ -167,17 +169,18 @@ func (s *source) partitions(ctx context.Context) ([]kafka.TopicPartition, error)
 
 // matching returns the topics that match the regular expression. On the worker's own cluster, it
 // excludes topics that the connector itself writes to, which would cause an endless loop.
-func (s *source) matching(all []string) []string {
+func (s *source) matching(all []string) ([]string, error) {
+	var m javaregex.Matcher
 	var found []string
 	written := map[string]bool{}
 	for _, t := range all {
-		if s.regex.MatchString(t) {
+		if m.Match(s.regex, t) {
 			found = append(found, t)
 			written[strings.ReplaceAll(s.c.Config.String(topicKey), topicReference, t)] = s.own
 		}
 	}
 	written[s.c.Config.Raw()[errorTopicKey]] = s.own
-	return slices.DeleteFunc(found, func(t string) bool { return written[t] })
+	return slices.DeleteFunc(found, func(t string) bool { return written[t] }), m.Err()
 }
 
 // Tasks assigns partition n of all topics to the same task.

@@ -3,6 +3,7 @@
 package postgrescdc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -36,6 +37,11 @@ func (t *task) ahead() lsn {
 
 // Poll fills a batch with the changes that are available. It waits only if there are none.
 func (t *task) Poll(ctx context.Context, b *connect.Batch) error {
+	err := t.poll(ctx, b)
+	return cmp.Or(t.s.Filter.Err(), err) // the batch may lack what an expression should have matched
+}
+
+func (t *task) poll(ctx context.Context, b *connect.Batch) error {
 	e := t.emitter
 	e.Use(b)
 	defer e.ReportWarnings()
@@ -56,7 +62,7 @@ func (t *task) Poll(ctx context.Context, b *connect.Batch) error {
 			return err
 		}
 		e.SetNextLSN(t.ahead())
-		if !b.Empty() || ctx.Err() != nil {
+		if !b.Empty() || ctx.Err() != nil || t.s.Filter.Err() != nil {
 			return nil
 		}
 		if err := t.wait(ctx); err != nil {

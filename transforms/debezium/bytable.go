@@ -104,7 +104,10 @@ type routedEvent struct {
 // Apply renames the topic and the schemas of records whose topic matches. If the new topic is
 // empty, the record is not changed.
 func (b *byTable) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
-	topic, matched := b.topics.Match(r.Topic)
+	topic, matched, err := b.topics.Match(r.Topic)
+	if err != nil {
+		return err
+	}
 	if matched && topic == "" {
 		b.warnings.Add("records_not_rerouted", strings.Clone(r.Topic), "Records keep their topic, since topic.replacement gives an empty name for it. Change topic.regex or topic.replacement.", 1)
 	}
@@ -156,7 +159,9 @@ func (b *byTable) key(a *connect.Arena, r *connect.Record, topic string) (*conne
 	}
 	table := r.Topic
 	if b.keyTopics != nil {
-		if named, matched := b.keyTopics.Match(r.Topic); matched {
+		if named, matched, err := b.keyTopics.Match(r.Topic); err != nil {
+			return nil, err
+		} else if matched {
 			table = named
 		}
 	}

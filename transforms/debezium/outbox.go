@@ -225,7 +225,10 @@ func (o *outbox) message(c *connect.Context, r *connect.Record, event, row *conn
 	if routed.Kind() != connect.KindString {
 		return connect.DataErrorf("route outbox event: field %s is %s, not a string", o.columns.route, routed.Kind())
 	}
-	topic := o.route.Topic(routed.Str())
+	topic, err := o.route.Topic(routed.Str())
+	if err != nil {
+		return err
+	}
 	if topic == "" {
 		return connect.DataErrorf("route outbox event: replacement is an empty topic for %q", routed.Str())
 	}

@@ -72,16 +72,16 @@ func newScript(c connect.Config, program *expr.Program) (*script, error) {
 
 // applies reports whether the expression has to be evaluated for a record. If not, the record is
 // passed on if keep is true.
-func (s *script) applies(r *connect.Record) (applies, keep bool) {
+func (s *script) applies(r *connect.Record) (applies, keep bool, err error) {
 	if s.topics != nil {
-		if _, matched := s.topics.Match(r.Topic); !matched {
-			return false, true
+		if _, matched, err := s.topics.Match(r.Topic); !matched {
+			return false, err == nil, err
 		}
 	}
 	if r.Value.IsNull() && s.nulls != "evaluate" {
-		return false, s.nulls == "keep"
+		return false, s.nulls == "keep", nil
 	}
-	return true, true
+	return true, true, nil
 }
 
 // bind sets the variables that the expression uses.
@@ -185,9 +185,11 @@ type debeziumFilter struct{ script *script }
 
 // Apply emits the record if the condition is true.
 func (f *debeziumFilter) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
-	applies, keep := f.script.applies(r)
+	applies, keep, err := f.script.applies(r)
+	if err != nil {
+		return err
+	}
 	if applies {
-		var err error
 		if keep, err = f.script.program.Test(f.script.bind(c, r)); err != nil {
 			return fmt.Errorf("filter: %w", err)
 		}
@@ -224,7 +226,10 @@ type contentRouter struct{ script *script }
 
 // Apply sets the topic. A result that is neither null nor a non-empty string is an error.
 func (f *contentRouter) Apply(c *connect.Context, r *connect.Record, emit connect.Emit) error {
-	applies, keep := f.script.applies(r)
+	applies, keep, err := f.script.applies(r)
+	if err != nil {
+		return err
+	}
 	if applies {
 		topic, err := f.script.program.Eval(f.script.bind(c, r))
 		if err != nil {

@@ -52,7 +52,11 @@ type topicNameMatches struct {
 // Test implements connect.Predicate.
 func (p *topicNameMatches) Test(_ *connect.Context, r *connect.Record) (bool, error) {
 	if !p.valid || r.Topic != p.topic {
-		p.topic, p.match, p.valid = strings.Clone(r.Topic), p.re.MatchString(r.Topic), true
+		match, err := p.re.Match(r.Topic)
+		if err != nil {
+			return false, fmt.Errorf("pattern: %w", err)
+		}
+		p.topic, p.match, p.valid = strings.Clone(r.Topic), match, true
 	}
 	return p.match, nil
 }

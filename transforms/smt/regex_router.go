@@ -49,7 +49,10 @@ func newRegexRouter(t connect.TransformContext) (connect.Transform, error) {
 
 // Apply renames the topic. An empty topic is an error.
 func (r *regexRouter) Apply(_ *connect.Context, rec *connect.Record, emit connect.Emit) error {
-	topic := r.renamer.Topic(rec.Topic)
+	topic, err := r.renamer.Topic(rec.Topic)
+	if err != nil {
+		return err
+	}
 	if topic == "" {
 		return connect.DataErrorf("route by regex: replacement is an empty topic for %q", rec.Topic)
 	}

@@ -67,3 +67,14 @@ func TestRegexRouterInvalidConfig(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestRegexRouterWithABackReference(t *testing.T) {
+	step := connecttest.NewStep(plugins.MustBuild(t, "RegexRouter", props{"regex": `(?i)(.)\1`, "replacement": "$1"}))
+	for topic, want := range map[string]string{"aA": "a ", "ab": "ab ", "éÉ": "error: regex: match regular expression"} {
+		r := steptest.Record(t, `null`, `1`)
+		r.Topic = topic
+		if got := steptest.Apply(step, r); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: %s, want %s", topic, got, want)
+		}
+	}
+}

@@ -9,9 +9,19 @@ import (
 	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
+// Pattern is a regular expression for the whole of a name. A match that backtracks can fail, and then returns false: see
+// [javaregex.Matcher].
+type Pattern struct {
+	re      *javaregex.Pattern
+	matcher *javaregex.Matcher
+}
+
+// MatchString reports whether the expression matches the whole name.
+func (p *Pattern) MatchString(name string) bool { return p.matcher.Match(p.re, name) }
+
 // List is a list of regular expressions, each for the whole of a name. It is immutable
 // and safe for concurrent use.
-type List []*javaregex.Pattern
+type List []*Pattern
 
 // Match reports whether one of the expressions matches the whole name; an empty list
 // matches none.
@@ -26,10 +36,10 @@ func (l List) Match(name string) bool {
 
 // ParseList reads a comma-separated list of Java regular expressions, as Split and
 // Compile do. An error names the expression.
-func ParseList(list string) (List, error) {
+func ParseList(m *javaregex.Matcher, list string) (List, error) {
 	var out List
 	for _, expr := range Split(list) {
-		re, err := Compile(expr)
+		re, err := Compile(m, expr)
 		if err != nil && strings.Contains(list, expr+",") {
 			return nil, fmt.Errorf(`%w; a comma ends an expression, write \, for one within it`, err)
 		}
@@ -65,19 +75,19 @@ func Split(list string) []string {
 }
 
 // Compile compiles a Java regular expression that matches whole names, ignoring case. Errors contain the
-// expression.
-func Compile(expr string) (*javaregex.Pattern, error) {
+// expression. m gets the errors of matches.
+func Compile(m *javaregex.Matcher, expr string) (*Pattern, error) {
 	re, err := javaregex.Compile(ignoreCase + expr)
 	if err != nil {
 		return nil, fmt.Errorf("'%s' is not a valid regular expression: %w", shortened(expr), err)
 	}
-	return re, nil
+	return &Pattern{re, m}, nil
 }
 
 const ignoreCase = "(?i)"
 
 // Written returns the expression as configured.
-func Written(re *javaregex.Pattern) string { return strings.TrimPrefix(re.String(), ignoreCase) }
+func Written(p *Pattern) string { return strings.TrimPrefix(p.re.String(), ignoreCase) }
 
 // shortened truncates a long expression for messages.
 func shortened(expr string) string {

@@ -7,18 +7,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/java/javaregex"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
 func TestInvalidExpressions(t *testing.T) {
 	for _, tc := range []struct{ expr, reason string }{
-		{`(a)\1`, "back-references are not supported"},
+		{`\1(a)`, "unsupported back-reference"},
 		{`[a-z&&[^b]`, "unclosed character class"},
 		{`a\`, "trailing backslash"},
 		{`(a`, "unclosed group"},
 		{`(?<=a*)b`, "lookbehind group has no maximum length"},
 	} {
-		_, err := Compile(tc.expr)
+		_, err := Compile(new(javaregex.Matcher), tc.expr)
 		if err == nil || !strings.Contains(err.Error(), tc.reason) || !strings.Contains(err.Error(), tc.expr) {
 			t.Errorf("%s: %v, want an error with %q", tc.expr, err, tc.reason)
 		}
@@ -26,7 +27,7 @@ func TestInvalidExpressions(t *testing.T) {
 }
 
 func TestListWithLookAhead(t *testing.T) {
-	list, err := ParseList(`public[.](?!tmp_|audit).*, shop[.][a-z&&[^x]]+`)
+	list, err := ParseList(new(javaregex.Matcher), `public[.](?!tmp_|audit).*, shop[.][a-z&&[^x]]+`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func TestLargeExpressions(t *testing.T) {
 		{"a long count", "(public|other)[.].{1,1000}", ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			re, err := Compile(tc.expr)
+			re, err := Compile(new(javaregex.Matcher), tc.expr)
 			if tc.reason == "" {
 				if err != nil || re.MatchString("nothing") {
 					t.Errorf("error %v", err)
@@ -66,7 +67,7 @@ func TestLargeExpressions(t *testing.T) {
 
 // BenchmarkLargest matches a name with about the largest expression that is taken.
 func BenchmarkLargest(b *testing.B) {
-	re, err := Compile(strings.Repeat(".{0,1000}", 65))
+	re, err := Compile(new(javaregex.Matcher), strings.Repeat(".{0,1000}", 65))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -86,13 +87,13 @@ func FuzzPattern(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, list string) {
 		defer testkit.Bounded(t, testkit.Large)()
-		if patterns, err := ParseList(list); err == nil {
+		if patterns, err := ParseList(new(javaregex.Matcher), list); err == nil {
 			patterns.Match(list)
 		}
 		if strings.ContainsRune(list, '\n') || !isValidText(list) {
 			return
 		}
-		re, err := Compile(regexp.QuoteMeta(list))
+		re, err := Compile(new(javaregex.Matcher), regexp.QuoteMeta(list))
 		if err != nil || !re.MatchString(list) || re.MatchString(list+"x") {
 			t.Errorf("%q quoted does not match itself alone: %v", list, err)
 		}

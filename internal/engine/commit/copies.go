@@ -115,7 +115,10 @@ func (w *writer) fit(ctx context.Context, name string, l connect.TopicLayout) er
 	if name == "" || w.internal[name] != "" {
 		return nil // append refuses the records
 	}
-	spec := w.plan.Creation.Spec(name)
+	spec, err := w.plan.Creation.Spec(name)
+	if err != nil {
+		return err
+	}
 	spec.Partitions = l.Partitions
 	if l.Replication != 0 {
 		spec.Replication = min(l.Replication, int16(w.cluster.Size()))

@@ -88,7 +88,11 @@ func (w *writer) open(ctx context.Context, name string) (partitions int32, limit
 	name = strings.TrimPrefix(name, internalPrefix)
 	partitions, err = w.cluster.Refresh(ctx, name)
 	if err != nil { // the topic does not exist, or EnsureTopic returns which right is missing
-		if _, err = w.cluster.EnsureTopic(ctx, w.plan.Creation.Spec(name)); err == nil {
+		var spec kafka.TopicSpec
+		if spec, err = w.plan.Creation.Spec(name); err != nil {
+			return 0, limits, err
+		}
+		if _, err = w.cluster.EnsureTopic(ctx, spec); err == nil {
 			partitions, err = w.cluster.Partitions(ctx, name)
 		}
 	}

@@ -42,7 +42,10 @@ func (s *Subscription) Refresh(ctx context.Context) (changed bool, err error) {
 		if err != nil {
 			return false, fmt.Errorf("list topics: %w", err)
 		}
-		names = slices.DeleteFunc(all, func(t string) bool { return !s.regex.MatchString(t) })
+		var m javaregex.Matcher
+		if names = slices.DeleteFunc(all, func(t string) bool { return !m.Match(s.regex, t) }); m.Err() != nil {
+			return false, fmt.Errorf("topics.regex: %w", m.Err())
+		}
 	}
 	now, err := s.cluster.Find(ctx, names)
 	if err != nil {

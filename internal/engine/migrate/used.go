@@ -4,6 +4,7 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -25,31 +26,35 @@ func (p *Plan) findUsed(ctx context.Context) error {
 			p.used[topic] = true
 		}
 		for key, value := range p.connectors[name].Config {
-			p.findNamed(key, value)
+			if err := p.findNamed(key, value); err != nil {
+				return fmt.Errorf("connector %s: %s: %w", name, key, err)
+			}
 		}
 	}
 	return nil
 }
 
 // findNamed adds the topics that a setting names, in a list or as a regular expression.
-func (p *Plan) findNamed(key, value string) {
+func (p *Plan) findNamed(key, value string) error {
 	for _, part := range strings.Split(value, ",") {
 		if _, exists := p.existing[strings.TrimSpace(part)]; exists {
 			p.used[strings.TrimSpace(part)] = true
 		}
 	}
 	if !strings.HasSuffix(key, "topics.regex") {
-		return
+		return nil
 	}
 	pattern, err := javaregex.Compile(value)
 	if err != nil {
-		return // the connector fails
+		return nil // the connector fails
 	}
+	var m javaregex.Matcher
 	for topic := range p.existing {
-		if pattern.MatchString(topic) {
+		if m.Match(pattern, topic) {
 			p.used[topic] = true
 		}
 	}
+	return m.Err()
 }
 
 // ownerOf returns the connector whose transforms write to an internal topic; "" for other topics.

@@ -150,13 +150,13 @@ func TestTopicCreationGroups(t *testing.T) {
 		t.Fatal(errs)
 	}
 	for topic, want := range map[string][3]int{"in1": {3, 2, 0}, "in-not": {1, 2, 1}, "other": {1, 2, 0}} {
-		s := c.Spec(topic)
-		if got := [3]int{int(s.Partitions), int(s.Replication), len(s.Configs)}; got != want {
-			t.Errorf("%s: %+v", topic, s)
+		s, err := c.Spec(topic)
+		if got := [3]int{int(s.Partitions), int(s.Replication), len(s.Configs)}; got != want || err != nil {
+			t.Errorf("%s: %+v, %v", topic, s, err)
 		}
 	}
 	off, _ := parseTopicCreation(map[string]string{"topic.creation.default.partitions": "1"}, false)
-	if s := off.Spec("x"); s.Partitions != -1 || s.Replication != -1 {
+	if s, err := off.Spec("x"); err != nil || s.Partitions != -1 || s.Replication != -1 {
 		t.Errorf("switched off: %+v", s)
 	}
 }

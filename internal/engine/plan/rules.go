@@ -67,7 +67,13 @@ func checkErrorTopic(dlq, topics, regex string) connect.ConfigErrors {
 		errs = append(errs, connect.ConfigError{Key: keyTopics, Text: fmt.Sprintf(
 			"The DLQ topic '%s' may not be included in the list of topics ('topics=[%s]') consumed by the connector", dlq, strings.Join(list, ", "))})
 	}
-	if re, err := javaregex.Compile(regex); regex != "" && err == nil && re.MatchString(dlq) {
+	re, err := javaregex.Compile(regex)
+	if regex == "" || err != nil {
+		return errs
+	}
+	if matches, err := re.Match(dlq); err != nil {
+		errs = append(errs, connect.ConfigError{Key: keyTopicsRegex, Value: regex, Rule: err.Error()})
+	} else if matches {
 		errs = append(errs, connect.ConfigError{Key: keyTopicsRegex, Text: fmt.Sprintf(
 			"The DLQ topic '%s' may not be matched by the regex ('topics.regex=%s') of the topics consumed by the connector", dlq, regex)})
 	}

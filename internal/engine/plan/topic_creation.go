@@ -3,6 +3,8 @@
 package plan
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,22 +28,19 @@ type creationGroup struct {
 
 // Spec returns the settings for a new topic. They are those of the first group that includes the topic and
 // does not exclude it.
-func (c *TopicCreation) Spec(name string) kafka.TopicSpec {
-	for i := range c.groups {
-		if g := &c.groups[i]; matchesAny(g.include, name) && !matchesAny(g.exclude, name) {
-			return kafka.TopicSpec{Name: name, Partitions: g.partitions, Replication: g.replication, Configs: g.configs}
+func (c *TopicCreation) Spec(name string) (kafka.TopicSpec, error) {
+	var m javaregex.Matcher
+	matches := func(re *javaregex.Pattern) bool { return m.Match(re, name) }
+	for _, g := range c.groups {
+		found := slices.ContainsFunc(g.include, matches) && !slices.ContainsFunc(g.exclude, matches)
+		if err := m.Err(); err != nil {
+			return kafka.TopicSpec{}, fmt.Errorf("topic.creation.groups: %w", err)
+		}
+		if found {
+			return kafka.TopicSpec{Name: name, Partitions: g.partitions, Replication: g.replication, Configs: g.configs}, nil
 		}
 	}
-	return kafka.TopicSpec{Name: name, Partitions: -1, Replication: -1}
-}
-
-func matchesAny(list []*javaregex.Pattern, name string) bool {
-	for _, re := range list {
-		if re.MatchString(name) {
-			return true
-		}
-	}
-	return false
+	return kafka.TopicSpec{Name: name, Partitions: -1, Replication: -1}, nil
 }
 
 const creationPrefix = "topic.creation."

@@ -124,8 +124,10 @@ func directoryProvider(allowed []string) Provider {
 
 func envProvider(allowed *javaregex.Pattern) Provider {
 	return func(_, key string) (string, bool, error) {
-		if allowed != nil && !allowed.MatchString(key) {
-			return "", false, nil
+		if allowed != nil {
+			if matches, err := allowed.Match(key); !matches {
+				return "", false, err
+			}
 		}
 		v, ok := os.LookupEnv(key)
 		return v, ok, nil

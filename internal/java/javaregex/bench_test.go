@@ -7,17 +7,15 @@ import (
 	"testing"
 )
 
-// BenchmarkLookaround matches the longest topic with patterns that leave topics out, and with some that take other
-// engines exponential time.
+// BenchmarkLookaround matches the longest topic with patterns that leave topics out.
 func BenchmarkLookaround(b *testing.B) {
 	topic := strings.Repeat("abcdefgh.", 27) + "orders"
 	for name, expr := range map[string]string{
-		"usual":       `(?!internal\.|_).*`,
-		"list":        `(?!` + strings.Repeat("internal[.]some_topic|", 500) + `x$).*`,
-		"suffix":      `.*(?<!-dlq)`,
-		"each":        `(?:(?!tmp_).)*`,
-		"exponential": `(?=(?:(?:[a-z.]+)+)+!)(?:a+)+x|.*(?!.)`,
-		"nested":      `(?:(?=.*(?=.*(?=.*s))).)*`,
+		"usual":  `(?!internal\.|_).*`,
+		"list":   `(?!` + strings.Repeat("internal[.]some_topic|", 500) + `x$).*`,
+		"suffix": `.*(?<!-dlq)`,
+		"each":   `(?:(?!tmp_).)*`,
+		"nested": `(?:(?=.*(?=.*(?=.*s))).)*`,
 	} {
 		b.Run(name, func(b *testing.B) {
 			p, err := Compile(expr)
@@ -25,8 +23,8 @@ func BenchmarkLookaround(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if !p.MatchString(topic) {
-					b.Fatal("no match")
+				if matches, err := p.Match(topic); !matches {
+					b.Fatal("no match", err)
 				}
 			}
 		})

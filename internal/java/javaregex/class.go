@@ -100,27 +100,23 @@ func (p *parser) rangeEnd() (rune, set) {
 func (p *parser) escape() fragment {
 	switch {
 	case p.accept("A"):
-		return condition(`\A`, func(_ string, at int) bool { return at == 0 })
+		return condition(`\A`, `\A`)
 	case p.accept("z"):
-		return condition(`\z`, func(s string, at int) bool { return at == len(s) })
+		return condition(`\z`, `\z`)
 	case p.accept("Z"):
 		return p.lineEnd(false)
 	case p.accept("b"):
-		return condition(`\b`, wordEdge)
+		return condition(`(?:(?<=\w)(?!\w)|(?<!\w)(?=\w))`, `\b`) // regexp2's own \b knows all letters
 	case p.accept("B"):
-		return condition(`\B`, func(s string, at int) bool { return !wordEdge(s, at) })
+		return condition(`(?:(?<=\w)(?=\w)|(?<!\w)(?!\w))`, `\B`)
+	case p.rest >= "1" && p.rest < ":" || strings.HasPrefix(p.rest, "k"):
+		return p.reference()
 	}
 	r, class := p.escaped()
 	if class != nil {
 		return p.one(class)
 	}
 	return p.literal(r)
-}
-
-func wordEdge(s string, at int) bool {
-	before, _ := utf8.DecodeLastRuneInString(s[:at])
-	after, _ := utf8.DecodeRuneInString(s[at:])
-	return wordCharacters.has(before) != wordCharacters.has(after)
 }
 
 var escapes = map[rune]rune{'t': '\t', 'n': '\n', 'r': '\r', 'f': '\f', 'a': '\a', 'e': 0x1b}
@@ -168,9 +164,7 @@ func (p *parser) escaped() (rune, set) {
 		return p.number(1, 2, 8, at), nil
 	case r == '0':
 		return p.number(1, 3, 8, at), nil
-	case '1' <= r && r <= '9' || r == 'k':
-		p.fail("%w", errBackReference)
-	case r < utf8.RuneSelf && unicode.IsLetter(r):
+	case r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)):
 		p.fail("illegal or unsupported escape sequence at %s", quote(`\`+at))
 	}
 	return r, nil

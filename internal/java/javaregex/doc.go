@@ -2,8 +2,7 @@
 
 // Package javaregex matches regular expressions of java.util.regex and replaces their matches by its rules.
 //
-// An expression has the meaning that it has in Java, or is refused. One parser (parse.go, class.go) reads Java's syntax.
-// It emits an expression for package regexp that leaves nothing to that package's own rules for classes, flags and
-// escapes, and code for a matcher that backtracks, but tries no state twice (match.go). The second one matches what
-// regexp cannot.
+// An expression has the meaning that it has in Java, or is refused. One parser (start at parse.go) reads Java's syntax. It
+// emits expressions for package regexp and for dlclark/regexp2 that leave nothing to their own rules for classes, flags and
+// escapes. regexp2 matches what regexp cannot (match.go). It backtracks, so a match has a time limit, and can fail.
 package javaregex

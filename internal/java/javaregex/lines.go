@@ -2,11 +2,6 @@
 
 package javaregex
 
-import (
-	"strings"
-	"unicode/utf8"
-)
-
 // lineTerminators are the characters that end a line in Java. \r\n is one terminator.
 const lineTerminators = "\n\r\u0085\u2028\u2029"
 
@@ -15,23 +10,23 @@ var (
 	withinLine   = between("\n\n\r\r\u0085\u0085\u2028\u2029").not()
 )
 
+// A terminator, and the condition that a position is not within one, for regexp2.
+const (
+	terminator = `[\n\r\u0085\u2028\u2029]`
+	notWithin  = `(?!(?<=\r)\n)`
+)
+
 // lineStart is ^ with the flag m. It never matches at the end of the text.
 func (p *parser) lineStart() fragment {
 	p.backtracks = true
-	return condition("", func(s string, at int) bool {
-		before, _ := utf8.DecodeLastRuneInString(s[:at])
-		return at < len(s) && (at == 0 || strings.ContainsRune(lineTerminators, before) && !splitsTerminator(s, at))
-	})
+	return condition(`(?!\z)(?<![^`+terminator[1:]+`)`+notWithin, "")
 }
 
 // lineEnd is $. It matches at the end of the text and before its final terminator, or before any terminator.
 func (p *parser) lineEnd(anyLine bool) fragment {
 	p.endsLines = true
-	return condition(`\z`, func(s string, at int) bool {
-		next, n := utf8.DecodeRuneInString(s[at:])
-		final := at+n == len(s) || s[at:] == "\r\n"
-		return n == 0 || (anyLine || final) && strings.ContainsRune(lineTerminators, next) && !splitsTerminator(s, at)
-	})
+	if anyLine {
+		return condition(`(?=`+terminator+`|\z)`+notWithin, `\z`)
+	}
+	return condition(`(?=(?:\r\n|`+terminator+`)?\z)`+notWithin, `\z`)
 }
-
-func splitsTerminator(s string, at int) bool { return at > 0 && strings.HasPrefix(s[at-1:], "\r\n") }

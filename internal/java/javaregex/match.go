@@ -3,198 +3,133 @@
 package javaregex
 
 import (
-	"maps"
+	"errors"
+	"fmt"
+	"slices"
 	"strings"
-	"unicode/utf8"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode"
+
+	"github.com/dlclark/regexp2/v2"
 )
 
-// program is a compiled expression for the backtracking matcher. No state, which is an instruction and a
-// position in the text, is tried twice, so that the time is at most proportional to the size of the program
-// and the square of the length of the text. Without back-references, a state that has failed always fails.
-type program struct {
-	code   []inst
-	groups int
-}
-
-type op uint8
-
+// The limits of a match that backtracks: its time, and the integers on its stack.
 const (
-	opMatch  op = iota
-	opText      // the text, ignoring case if fold is set
-	opSet       // one character
-	opSplit     // try x, then y
-	opJump      // to x
-	opSave      // the position as slot x
-	opAssert    // a condition on the position
-	opAtomic    // opAtomic to opLookbehind: a program of x instructions follows, which ends with opMatch
-	opLookahead
-	opLookbehind // the program matches at most y characters
+	maxTime  = time.Second
+	maxStack = 1 << 22
 )
 
-// inst is an instruction. Jumps are relative to it, so that code can be copied.
-type inst struct {
-	op     op
-	fold   bool
-	not    bool // of opLookahead and opLookbehind
-	x, y   int
-	text   string
-	set    set
-	assert func(text string, at int) bool
-}
+// Clock is the function of a goroutine that regexp2 keeps for two seconds after a match, for tests that look for leaks.
+const Clock = "github.com/dlclark/regexp2/v2.runClock"
 
-// state is an instruction and a position in the text.
-type state struct{ pc, at int }
-
-// thread is a state with the slots saved on the way. The map is replaced, never modified.
-type thread struct {
-	state
-	slots map[int]int
-}
-
-// matcher matches one text.
-type matcher struct {
-	*program
-	text string
-	// inner are the results of nested programs.
-	inner map[state]*thread
-}
-
-func (p *program) matches(text string) bool {
-	m := matcher{program: p, text: text}
-	return m.run(state{}, len(text)) != nil
-}
-
-func (p *program) find(text string) []int {
-	m := matcher{program: p, text: text}
-	for start := 0; start <= len(text); start++ {
-		if start < len(text) && !utf8.RuneStart(text[start]) {
-			continue
+// backtracking returns a function that compiles an expression for regexp2 when it is called first.
+func backtracking(exact string) func() (*regexp2.Regexp, error) {
+	return sync.OnceValues(func() (*regexp2.Regexp, error) {
+		re, err := regexp2.Compile(exact, regexp2.RE2, regexp2.OptionMaxBacktrackingStackSize(maxStack))
+		if err == nil {
+			re.MatchTimeout = maxTime
 		}
-		end := m.run(state{0, start}, -1)
-		if end == nil {
-			continue
-		}
-		out := make([]int, 2*p.groups+2)
-		for i := range out {
-			out[i] = -1
-		}
-		for slot, at := range end.slots {
-			out[slot] = at
-		}
-		out[0], out[1] = start, end.at
-		return out
-	}
-	return nil
+		return re, err
+	})
 }
 
-// run returns the first thread that matches, or nil. If until is not negative, the match must end there.
-func (m *matcher) run(from state, until int) *thread {
-	tried := map[state]bool{}
-	stack := []thread{{state: from}}
-	for len(stack) > 0 {
-		t := stack[len(stack)-1]
-		stack = stack[:len(stack)-1]
-		for alive := true; alive; {
-			switch in := &m.code[t.pc]; in.op {
-			case opMatch:
-				if until < 0 || t.at == until {
-					return &t
-				}
-				alive = false
-			case opSplit:
-				if alive = !tried[t.state]; alive {
-					tried[t.state] = true
-					stack = append(stack, thread{state{t.pc + in.y, t.at}, t.slots})
-					t.pc += in.x
-				}
-			default:
-				alive = m.step(in, &t)
-			}
+// Match reports whether the pattern matches the whole text, like Java's Matcher.matches. After an error that is unknown, so
+// the caller must not go on as if the text did not match.
+func (p *Pattern) Match(text string) (bool, error) {
+	if p.suits(text) {
+		if matches := p.whole.MatchString(text); !matches || !p.relaxed {
+			return matches, nil
 		}
 	}
-	return nil
+	found, err := p.backtrack(p.exactWhole, text)
+	return found != nil, err
 }
 
-// step executes an instruction with one successor, and reports whether it matches.
-func (m *matcher) step(in *inst, t *thread) bool {
-	rest := m.text[t.at:]
-	switch in.op {
-	case opText:
-		if len(rest) < len(in.text) || rest[:len(in.text)] != in.text && !(in.fold && strings.EqualFold(rest[:len(in.text)], in.text)) {
-			return false
-		}
-		t.at += len(in.text)
-	case opSet:
-		r, n := utf8.DecodeRuneInString(rest)
-		if n == 0 || !in.set.has(r) {
-			return false
-		}
-		t.at += n
-	case opJump:
-		t.pc += in.x
-		return true
-	case opSave:
-		t.slots = maps.Clone(t.slots)
-		if t.slots == nil {
-			t.slots = map[int]int{}
-		}
-		t.slots[in.x] = t.at
-	case opAssert:
-		if !in.assert(m.text, t.at) {
-			return false
-		}
-	default:
-		return m.nested(in, t)
-	}
-	t.pc++
-	return true
-}
+// Matcher keeps the first error of many matches, for code that cannot return it at once. From then on nothing matches, so
+// nothing may be done with the results before Err has returned nil. The zero value is ready, and safe for concurrent use.
+type Matcher struct{ err atomic.Pointer[error] }
 
-// nested executes an atomic group or lookaround.
-func (m *matcher) nested(in *inst, t *thread) bool {
-	end, known := m.inner[t.state]
-	if !known {
-		if in.op == opLookbehind {
-			end = m.lookbehind(in, t.state)
-		} else {
-			end = m.run(state{t.pc + 1, t.at}, -1)
-		}
-		if m.inner == nil {
-			m.inner = map[state]*thread{}
-		}
-		m.inner[t.state] = end
-	}
-	if (end == nil) != in.not {
+// Match is [Pattern.Match] without its error.
+func (m *Matcher) Match(p *Pattern, text string) bool {
+	if m.Err() != nil {
 		return false
 	}
-	if end != nil && len(end.slots) > 0 {
-		slots := maps.Clone(end.slots)
-		for slot, at := range t.slots {
-			if _, again := slots[slot]; !again {
-				slots[slot] = at
-			}
-		}
-		t.slots = slots
+	matches, err := p.Match(text)
+	if err != nil {
+		m.err.CompareAndSwap(nil, new(err))
 	}
-	if in.op == opAtomic {
-		t.at = end.at
-	}
-	t.pc += in.x + 1
-	return true
+	return matches
 }
 
-// lookbehind looks for a match that ends at the position, beginning with the shortest.
-func (m *matcher) lookbehind(in *inst, s state) *thread {
-	start := s.at
-	for range in.y + 1 {
-		if end := m.run(state{s.pc + 1, start}, s.at); end != nil {
-			return end
-		}
-		if start == 0 {
-			return nil
-		}
-		_, n := utf8.DecodeLastRuneInString(m.text[:start])
-		start -= n
+// Err returns the first error of a match, or nil.
+func (m *Matcher) Err() error {
+	if err := m.err.Load(); err != nil {
+		return *err
 	}
 	return nil
+}
+
+// Backtracks reports whether a match can take up to the time limit.
+func (p *Pattern) Backtracks() bool { return p.exactWhole != nil }
+
+// find returns the indexes of the first match and its groups, as Regexp.FindStringSubmatchIndex does.
+func (p *Pattern) find(text string) ([]int, error) {
+	if p.suits(text) {
+		if found := p.first().FindStringSubmatchIndex(text); found == nil || !p.relaxed {
+			return found, nil
+		}
+	}
+	m, err := p.backtrack(p.exactFirst, text)
+	if m == nil {
+		return nil, err
+	}
+	found := slices.Repeat([]int{-1}, 2*p.groups+2)
+	for i := range p.groups + 1 {
+		if g := m.GroupByNumber(i); g != nil && len(g.Captures) > 0 {
+			start, length := g.ByteRange()
+			found[2*i], found[2*i+1] = start, start+length
+		}
+	}
+	return found, nil
+}
+
+// suits reports whether package regexp can be asked about a text.
+func (p *Pattern) suits(text string) bool {
+	return p.whole != nil && !(p.endsLines && strings.ContainsAny(text, lineTerminators))
+}
+
+// backtrack returns the match of regexp2, or nil.
+func (p *Pattern) backtrack(compile func() (*regexp2.Regexp, error), text string) (m *regexp2.Match, err error) {
+	re, err := compile()
+	if err == nil && p.foldsReference && hasBothCases(text) {
+		err = errors.New("a back-reference with (?i) is not supported for a text that has a letter outside ASCII in two cases; write (?iu)")
+	}
+	if err == nil {
+		if m, err = re.FindStringMatch(text); errors.Is(err, regexp2.ErrMatchTimeout) {
+			m, err = re.FindStringMatch(text) // the limit is one of the clock, which goes on while the process is paused
+		}
+		if err != nil {
+			err = fmt.Errorf("%w; avoid repetitions within repetitions, as in (a+)+, or make them possessive, as in (a++)+", err)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("match regular expression %s with %.300q: %w", quote(p.expr), text, err)
+	}
+	return m, nil
+}
+
+// hasBothCases reports whether a text has two characters that regexp2 takes for the same if it ignores case, and Java does not.
+func hasBothCases(text string) bool {
+	seen := map[rune]bool{}
+	for _, r := range text {
+		for o := unicode.SimpleFold(r); o != r; o = unicode.SimpleFold(o) {
+			if seen[o] && max(r, o) > unicode.MaxASCII {
+				return true
+			}
+		}
+		seen[r] = true
+	}
+	return false
 }

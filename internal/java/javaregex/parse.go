@@ -5,16 +5,15 @@ package javaregex
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// maxCode limits a program of this package, maxDepth the nested groups of an expression, and maxWork the characters,
-// ranges and instructions that parsing it may produce.
+// maxSize limits an expression that needs the backtracking matcher, maxDepth the nested groups of an expression, and maxWork
+// the characters and ranges that parsing it may produce.
 const (
-	maxCode  = 1 << 14
+	maxSize  = 1 << 14
 	maxDepth = 250
 	maxWork  = 1 << 20
 )
@@ -22,14 +21,24 @@ const (
 // unlimited is the length of a fragment that can match texts of any length.
 const unlimited = -1
 
-// fragment is a part of an expression, as code and in the syntax of package regexp.
+// fragment is a part of an expression in the syntax of each matcher.
 type fragment struct {
-	code   []inst
+	// exact is for regexp2.
+	exact string
+	// regexp is for package regexp. It leaves out the conditions that this lacks, so it may match more texts.
 	regexp string
+	// size counts what is not literal text, and what is repeated as often as its count says.
+	size int
 	// longest is the number of characters that it can match, or unlimited.
 	longest int
 	// varies means that it has alternatives, or a repetition without a fixed count.
 	varies bool
+}
+
+// within returns the fragment between two texts that both matchers understand.
+func (f fragment) within(before, after string) fragment {
+	f.exact, f.regexp = before+f.exact+after, before+f.regexp+after
+	return f
 }
 
 // flags are those of (?imsux).
@@ -47,8 +56,12 @@ type parser struct {
 	// backtracks means that package regexp cannot match the expression, and endsLines that it cannot if a text has
 	// line terminators.
 	backtracks, endsLines bool
-	// tooLarge is set once the code exceeds maxCode. It is incomplete from then on.
-	tooLarge error
+	// referable are the groups that a back-reference can name; see reference.
+	referable []int
+	// foldsReference means that a back-reference ignores the case of ASCII only.
+	foldsReference bool
+	// atomics counts the atomic groups and possessive quantifiers, and lookbehinds those that are matched forwards.
+	atomics, lookbehinds int
 }
 
 // parse returns the parser after it has read an expression, and the whole of it.
@@ -63,7 +76,6 @@ func parse(expr string) (*parser, fragment) {
 	if p.rest != "" {
 		p.fail("unmatched ) at %s", quote(p.rest))
 	}
-	p.fits(len(all.code))
 	return p, all
 }
 
@@ -104,14 +116,6 @@ func (p *parser) spend(n int) {
 	}
 }
 
-// fits reports whether code of this size can still be emitted.
-func (p *parser) fits(size int) bool {
-	if size > maxCode && p.tooLarge == nil {
-		p.tooLarge = tooLarge(size, maxCode)
-	}
-	return p.tooLarge == nil
-}
-
 func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
 		p.err = fmt.Errorf(format, args...)
@@ -136,67 +140,38 @@ func (p *parser) next() rune {
 // alternatives parses up to the end of the group. Flags that are set in it end with it.
 func (p *parser) alternatives() fragment {
 	defer func(outer flags) { p.flags = outer }(p.flags)
-	list := []fragment{p.sequence()}
-	size := len(list[0].code)
+	out := p.sequence()
+	exact, relaxed := []string{out.exact}, []string{out.regexp}
 	for p.accept("|") {
 		f := p.sequence()
-		if size += len(f.code) + 2; !p.fits(size) {
-			f.code = nil
-		}
 		p.spend(1)
-		list = append(list, f)
-	}
-	if len(list) == 1 {
-		return list[0]
-	}
-	out, texts := fragment{varies: true}, make([]string, len(list))
-	for i, f := range list {
-		if i < len(list)-1 {
-			out.code = append(out.code, inst{op: opSplit, x: 1, y: len(f.code) + 2})
-		}
-		out.code, texts[i] = append(out.code, f.code...), f.regexp
-		if i < len(list)-1 {
-			out.code = append(out.code, inst{op: opJump, x: size - len(out.code)})
-		}
-		if sum(out.longest, f.longest) == unlimited {
+		exact, relaxed = append(exact, f.exact), append(relaxed, f.regexp)
+		if out.size, out.varies = out.size+f.size+2, true; sum(out.longest, f.longest) == unlimited {
 			out.longest = unlimited
 		} else {
 			out.longest = max(out.longest, f.longest)
 		}
 	}
-	if out.regexp = strings.Join(texts, "|"); p.tooLarge != nil {
-		out.code = nil
-	}
+	out.exact, out.regexp = strings.Join(exact, "|"), strings.Join(relaxed, "|")
 	return out
 }
-
-// maxText limits the text of one instruction, which is built character by character.
-const maxText = 256
 
 // sequence parses up to the next | or the end of the group.
 func (p *parser) sequence() fragment {
 	var out fragment
-	var text strings.Builder
-	joins := false // whether the last instruction is a text that the next one may extend
+	var exact, relaxed strings.Builder
 	for p.skipComments(); p.rest != "" && p.rest[0] != '|' && p.rest[0] != ')'; p.skipComments() {
+		groups := p.groups
 		f, repeatable := p.atom()
 		if repeatable {
-			f = p.repeated(f)
+			f = p.repeated(f, groups)
 		}
-		alone := len(f.code) == 1 && f.code[0].op == opText
-		switch last := len(out.code) - 1; {
-		case !p.fits(len(out.code) + len(f.code)):
-		case joins && alone && out.code[last].fold == f.code[0].fold && len(out.code[last].text) < maxText:
-			out.code[last].text += f.code[0].text
-		default:
-			out.code = append(out.code, f.code...)
-		}
-		joins = alone
-		out.longest, out.varies = sum(out.longest, f.longest), out.varies || f.varies
-		text.WriteString(f.regexp)
-		p.spend(1 + len(f.code) + len(f.regexp)/16)
+		out.size, out.longest, out.varies = out.size+f.size, sum(out.longest, f.longest), out.varies || f.varies
+		exact.WriteString(f.exact)
+		relaxed.WriteString(f.regexp)
+		p.spend(1 + max(len(f.regexp), len(f.exact)/4)/16)
 	}
-	out.regexp = text.String()
+	out.exact, out.regexp = exact.String(), relaxed.String()
 	return out
 }
 
@@ -239,7 +214,7 @@ func (p *parser) atom() (f fragment, repeatable bool) {
 		if p.multiline {
 			return p.lineStart(), true
 		}
-		f = condition(`\A`, func(_ string, at int) bool { return at == 0 })
+		f = condition(`\A`, `\A`)
 	case '$':
 		f = p.lineEnd(p.multiline)
 	case '{':
@@ -254,19 +229,15 @@ func (p *parser) atom() (f fragment, repeatable bool) {
 
 func (p *parser) one(s set) fragment {
 	p.spend(len(s))
-	return fragment{code: []inst{{op: opSet, set: s}}, regexp: s.regexp(), longest: 1}
+	text := s.regexp()
+	return fragment{exact: text, regexp: text, size: 1, longest: 1}
 }
 
-func condition(regexp string, holds func(text string, at int) bool) fragment {
-	return fragment{code: []inst{{op: opAssert, assert: holds}}, regexp: regexp}
-}
+func condition(exact, regexp string) fragment { return fragment{exact: exact, regexp: regexp, size: 1} }
 
-// literal matches a character. Only texts in ASCII are compared as a whole.
 func (p *parser) literal(r rune) fragment {
 	f := p.one(p.cased(span{r, r}))
-	if r < utf8.RuneSelf && !(p.fold && p.unicodeCase) {
-		f.code = []inst{{op: opText, text: string(r), fold: p.fold}}
-	}
+	f.size = 0
 	return f
 }
 
@@ -279,17 +250,9 @@ func (p *parser) group() (f fragment, repeatable bool) {
 	}
 	defer func() { p.depth-- }()
 	at := p.rest
-	for _, kind := range []struct {
-		prefix string
-		op     op
-		not    bool
-	}{{"?=", opLookahead, false}, {"?!", opLookahead, true}, {"?<=", opLookbehind, false}, {"?<!", opLookbehind, true}, {"?>", opAtomic, false}} {
-		if p.accept(kind.prefix) {
-			f := p.closed(at)
-			if kind.op == opLookbehind && f.longest == unlimited {
-				p.fail("lookbehind group has no maximum length at %s", quote("("+at))
-			}
-			return p.nested(inst{op: kind.op, not: kind.not, y: f.longest}, f), true
+	for _, kind := range []string{"?=", "?!", "?<=", "?<!", "?>"} {
+		if p.accept(kind) {
+			return p.special(kind, at), true
 		}
 	}
 	switch {
@@ -304,10 +267,10 @@ func (p *parser) group() (f fragment, repeatable bool) {
 		return p.flagged(at)
 	}
 	p.groups++
-	slot := 2 * p.groups
+	number := p.groups
 	f = p.closed(at)
-	f.code, f.regexp = slices.Concat([]inst{{op: opSave, x: slot}}, f.code, []inst{{op: opSave, x: slot + 1}}), "("+f.regexp+")"
-	return f, true
+	f.size, p.referable = f.size+2, append(p.referable, number)
+	return f.within("(", ")"), true
 }
 
 // closed parses the content of a group and its closing parenthesis.
@@ -317,17 +280,6 @@ func (p *parser) closed(at string) fragment {
 		p.fail("unclosed group at %s", quote("("+at))
 	}
 	return f
-}
-
-// nested returns an instruction that runs the fragment as a program of its own.
-func (p *parser) nested(in inst, f fragment) fragment {
-	p.backtracks = true
-	in.x = len(f.code) + 1
-	out := fragment{code: slices.Concat([]inst{in}, f.code, []inst{{op: opMatch}})}
-	if in.op == opAtomic {
-		out.longest, out.varies = f.longest, f.varies
-	}
-	return out
 }
 
 // flagged parses (?i), which applies to the rest of the surrounding group, or (?i:…) after the question mark.
@@ -344,8 +296,8 @@ func (p *parser) flagged(at string) (f fragment, repeatable bool) {
 			return fragment{}, false
 		case r == ':':
 			f = p.closed(at)
-			p.flags, f.regexp = outer, "(?:"+f.regexp+")"
-			return f, true
+			p.flags = outer
+			return f.within("(?:", ")"), true
 		default:
 			p.fail("unknown or unsupported group at %s", quote("("+at))
 		}

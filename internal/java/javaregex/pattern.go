@@ -3,25 +3,30 @@
 package javaregex
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"strings"
 	"sync"
+
+	"github.com/dlclark/regexp2/v2"
 )
 
 // Pattern is a regular expression of Java. It is immutable and safe for concurrent use.
 type Pattern struct {
 	expr string
-	// whole matches whole texts; it is nil if only program can match.
+	// whole matches whole texts; it is nil if package regexp rejects the expression. first finds the first match, and is
+	// compiled when it is needed.
 	whole *regexp.Regexp
-	// first finds the first match, and is compiled when it is needed.
 	first func() *regexp.Regexp
-	// program is nil if package regexp can match all texts. If there are both, it is for texts with line terminators.
-	program *program
-	groups  int
-	names   map[string]int
+	// relaxed means that these two match more than the expression does. They still spare the others most texts that would take
+	// long. With endsLines, they cannot be used for texts with line terminators.
+	relaxed, endsLines bool
+	// exactWhole and exactFirst are the same for regexp2.
+	exactWhole, exactFirst func() (*regexp2.Regexp, error)
+	foldsReference         bool
+	groups                 int
+	names                  map[string]int
 }
 
 // maxSteps limits the size of an expression that package regexp compiles, which determines the time of a match.
@@ -30,37 +35,28 @@ type Pattern struct {
 const maxSteps = 1 << 17
 
 // Compile compiles a regular expression of java.util.regex, and refuses what Java refuses. Package regexp matches what
-// it can; lookaround, atomic groups and possessive quantifiers are left to a matcher of this package. Neither takes
-// exponential time. Back-references are an error, since they would.
+// it can, in linear time. Lookaround, atomic groups, possessive quantifiers and back-references are left to regexp2, with a
+// time limit.
 func Compile(expr string) (*Pattern, error) {
 	p, all := parse(expr)
 	if p.err != nil {
 		return nil, p.err
 	}
-	out := &Pattern{expr: expr, groups: p.groups, names: p.names}
-	if !p.backtracks {
-		steps := stepsOf(all.regexp)
-		if steps > maxSteps {
-			return nil, tooLarge(steps, maxSteps)
-		}
-		if whole, err := regexp.Compile(`\A(?:` + all.regexp + `)\z`); err == nil && steps > 0 {
-			text := all.regexp
-			out.whole, out.first = whole, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-		}
+	out := &Pattern{expr: expr, relaxed: p.backtracks, endsLines: p.endsLines, foldsReference: p.foldsReference, groups: p.groups, names: p.names}
+	if steps := stepsOf(all.regexp); steps > maxSteps && !p.backtracks {
+		return nil, tooLarge(steps, maxSteps)
+	} else if whole, err := regexp.Compile(`\A(?:` + all.regexp + `)\z`); err == nil && steps > 0 && steps <= maxSteps {
+		text := all.regexp
+		out.whole, out.first = whole, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
 	}
-	if out.whole != nil && !p.endsLines {
+	if out.whole != nil && !p.backtracks && !p.endsLines {
 		return out, nil
 	}
-	if p.tooLarge != nil {
-		return nil, p.tooLarge
+	if all.size > maxSize {
+		return nil, tooLarge(all.size, maxSize)
 	}
-	out.program = &program{code: append(all.code, inst{op: opMatch}), groups: p.groups}
+	out.exactWhole, out.exactFirst = backtracking(`\A(?:`+all.exact+`)\z`), backtracking(all.exact)
 	return out, nil
-}
-
-// backtracks reports whether a text is left to the program.
-func (p *Pattern) backtracks(text string) bool {
-	return p.program != nil && (p.whole == nil || strings.ContainsAny(text, lineTerminators))
 }
 
 // Check rejects strings and elements of lists that Compile rejects. It is a check of [connect.ConfigKey.Validate].
@@ -97,22 +93,6 @@ func tooLarge(steps, limit int) error {
 // String returns the expression as it was compiled.
 func (p *Pattern) String() string { return p.expr }
 
-// MatchString reports whether the pattern matches the whole text, like Java's Matcher.matches.
-func (p *Pattern) MatchString(text string) bool {
-	if p.backtracks(text) {
-		return p.program.matches(text)
-	}
-	return p.whole.MatchString(text)
-}
-
-// find returns the indexes of the first match and its groups, as Regexp.FindStringSubmatchIndex does.
-func (p *Pattern) find(text string) []int {
-	if p.backtracks(text) {
-		return p.program.find(text)
-	}
-	return p.first().FindStringSubmatchIndex(text)
-}
-
 // group returns the number of a named group, or -1.
 func (p *Pattern) group(name string) int {
 	if n, ok := p.names[name]; ok {
@@ -120,8 +100,6 @@ func (p *Pattern) group(name string) int {
 	}
 	return -1
 }
-
-var errBackReference = errors.New("back-references are not supported, since the time of a match would have no limit")
 
 // quote shortens the end of an expression for messages.
 func quote(s string) string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,24 +39,57 @@ func TestMatchesAgreeWithJava(t *testing.T) {
 			}
 			continue
 		}
-		if got := results(p, groups >= 0); got != want {
-			t.Errorf("%s (regexp %t):\n got %s\nwant %s", expr, p.program == nil, got, want)
+		if got := results(t, p, recordedTexts, groups >= 0); got != want {
+			t.Errorf("%s (relaxed %t):\n got %s\nwant %s", expr, p.relaxed, got, want)
 		}
-		if got := results(backtracking(expr), groups >= 0); got != want {
-			t.Errorf("%s with the matcher of this package:\n got %s\nwant %s", expr, got, want)
+		if got := results(t, exactly(expr), recordedTexts, groups >= 0); got != want {
+			t.Errorf("%s with regexp2 alone:\n got %s\nwant %s", expr, got, want)
 		}
 	}
 }
 
+// emptyRounds are the recorded patterns that show a documented difference: Java ends a repetition after a round that has matched
+// nothing, even before its least count.
+var emptyRounds = []string{`(?i:A)??((b(?:a|){0,2}?b)(?=${0,2}?[ab])*?|(?<!\w$){1,2}){2}`}
+
+// TestBacktrackingAgreesWithJava has random patterns with lookaround, atomic groups and back-references. Only the matches are
+// compared: in Java, groups can keep what they have matched in an attempt that failed.
+func TestBacktrackingAgreesWithJava(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/backtrack.tsv")
+	testkit.Must(t, err)
+	lines := strings.Split(strings.TrimSuffix(string(recorded), "\n"), "\n")
+	texts := strings.Split(strings.NewReplacer("N", "\n", "R", "\r").Replace(lines[0]), " ")
+	groups, references := regexp.MustCompile(`;\S+`), 0
+	for _, line := range lines[1:] {
+		expr, want, _ := strings.Cut(line, "\t")
+		p, err := Compile(expr)
+		if err != nil || want == "invalid" {
+			if err == nil || want != "invalid" && !notSupported(err) {
+				t.Errorf("%s: error %v, Java has %s", expr, err, want)
+			}
+			continue
+		}
+		if strings.Contains(expr, `\1`) {
+			references++
+		}
+		if got, want := results(t, p, texts, false), groups.ReplaceAllString(want, ";"); (got != want) != slices.Contains(emptyRounds, expr) {
+			t.Errorf("%s:\n got %s\nwant %s", expr, got, want)
+		}
+	}
+	if references < 50 {
+		t.Errorf("only %d patterns with back-references are accepted", references)
+	}
+}
+
 // results returns the matches in the form of the recording, which counts characters.
-func results(p *Pattern, groups bool) string {
+func results(t *testing.T, p *Pattern, texts []string, groups bool) string {
 	var out []string
-	for _, text := range recordedTexts {
+	for _, text := range texts {
 		result := "-"
-		if p.MatchString(text) {
+		matches, found := outcome(t, p, text)
+		if matches {
 			result = "+"
 		}
-		found := p.find(text)
 		if !groups && found != nil {
 			found = found[:2]
 		}
@@ -71,10 +105,19 @@ func results(p *Pattern, groups bool) string {
 	return strings.Join(out, " ")
 }
 
-// backtracking returns a pattern that uses only the matcher of this package.
-func backtracking(expr string) *Pattern {
+func outcome(t *testing.T, p *Pattern, text string) (matches bool, found []int) {
+	t.Helper()
+	matches, err := p.Match(text)
+	testkit.Must(t, err)
+	found, err = p.find(text)
+	testkit.Must(t, err)
+	return matches, found
+}
+
+// exactly returns a pattern that uses only regexp2.
+func exactly(expr string) *Pattern {
 	p, all := parse(expr)
-	return &Pattern{program: &program{code: append(all.code, inst{op: opMatch}), groups: p.groups}}
+	return &Pattern{expr: expr, groups: p.groups, exactWhole: backtracking(`\A(?:` + all.exact + `)\z`), exactFirst: backtracking(all.exact)}
 }
 
 // TestSyntaxAgreesWithJava has random sequences of the pieces of which expressions are made. What Java refuses is refused,
@@ -99,10 +142,11 @@ func TestSyntaxAgreesWithJava(t *testing.T) {
 			}
 			continue
 		}
-		for _, p := range []*Pattern{p, backtracking(expr)} {
+		for _, p := range []*Pattern{p, exactly(expr)} {
 			for i, text := range texts {
-				if text = decode(text); p.MatchString(text) != (want[i] == '+') || (p.find(text) != nil) != (want[i] != '-') {
-					t.Errorf("%q on %q (regexp %t): matches %t, finds %v; Java has %c", expr, text, !p.backtracks(text), p.MatchString(text), p.find(text), want[i])
+				text = decode(text)
+				if matches, found := outcome(t, p, text); matches != (want[i] == '+') || (found != nil) != (want[i] != '-') {
+					t.Errorf("%q on %q (regexp %t): matches %t, finds %v; Java has %c", expr, text, p.suits(text), matches, found, want[i])
 					break
 				}
 			}

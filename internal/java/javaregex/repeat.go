@@ -7,8 +7,8 @@ import (
 	"strconv"
 )
 
-// repeated parses the quantifier after a fragment, if there is one.
-func (p *parser) repeated(f fragment) fragment {
+// repeated parses the quantifier after a fragment, if there is one. groups is the number of those before it.
+func (p *parser) repeated(f fragment, groups int) fragment {
 	p.skipComments()
 	at := p.rest
 	least, most := 1, 1
@@ -27,21 +27,23 @@ func (p *parser) repeated(f fragment) fragment {
 	p.skipComments()
 	lazy := p.accept("?")
 	possessive := !lazy && p.accept("+")
-	if !p.fits((max(least, most) + 1) * (len(f.code) + 1)) {
-		f.code = nil
+	out := f.within("(?:", ")"+quantifier(least, most, lazy))
+	out.size = min(max(least, most, 1)*max(f.size, 1), maxWork)
+	out.varies, out.longest = f.varies || least != most, most*f.longest
+	// Java does not compute the length of a loop whose content varies.
+	if most == unlimited || f.longest == unlimited || f.varies && !possessive && (least != 0 || most != 1) {
+		out.longest = unlimited
 	}
-	out := repeat(f, least, most, lazy, p.tooLarge == nil)
-	out.varies, out.regexp = f.varies || least != most, "(?:"+f.regexp+")"+quantifier(least, most, lazy)
-	if f.varies && !possessive && (least != 0 || most != 1) {
-		out.longest = unlimited // Java does not compute the length of such a loop
+	if most != 1 {
+		p.forget(groups)
 	}
 	if possessive {
-		return p.nested(inst{op: opAtomic}, out)
+		return p.atomic(out, groups)
 	}
 	return out
 }
 
-// quantifier returns a quantifier in the syntax of package regexp.
+// quantifier returns a quantifier in the syntax of both matchers.
 func quantifier(least, most int, lazy bool) string {
 	text := fmt.Sprintf("{%d,%d}", least, most)
 	if most == unlimited {
@@ -64,37 +66,9 @@ func (p *parser) counts(at string) (least, most int) {
 			most, err = strconv.Atoi(to)
 		}
 	}
-	if !begins || err != nil || !p.accept("}") || most != unlimited && most < least || max(least, most) > maxCode {
+	if !begins || err != nil || !p.accept("}") || most != unlimited && most < least || max(least, most) > maxSize {
 		p.fail("invalid repetition at %s", quote(at))
 		return 0, 0
 	}
 	return least, most
-}
-
-// repeat returns a repetition of a fragment. Unless emit is set, it has only its length.
-func repeat(f fragment, least, most int, lazy, emit bool) fragment {
-	split := func(stay, leave int) inst {
-		if lazy {
-			stay, leave = leave, stay
-		}
-		return inst{op: opSplit, x: stay, y: leave}
-	}
-	out := fragment{longest: most * f.longest}
-	if most == unlimited || f.longest == unlimited {
-		out.longest = unlimited
-	}
-	if !emit {
-		return out
-	}
-	for range least {
-		out.code = append(out.code, f.code...)
-	}
-	if most == unlimited {
-		out.code = append(append(out.code, split(1, len(f.code)+2)), f.code...)
-		out.code = append(out.code, inst{op: opJump, x: -len(f.code) - 1})
-	}
-	for left := most - least; left > 0; left-- {
-		out.code = append(append(out.code, split(1, left*(len(f.code)+1))), f.code...)
-	}
-	return out
 }

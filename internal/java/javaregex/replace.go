@@ -49,10 +49,10 @@ func ParseReplacement(re *Pattern, s string) (*Replacement, error) {
 }
 
 // First replaces the first match in text, like Java's String.replaceFirst. The result is a copy.
-func (r *Replacement) First(text string) string {
-	m := r.re.find(text)
+func (r *Replacement) First(text string) (string, error) {
+	m, err := r.re.find(text)
 	if m == nil {
-		return strings.Clone(text)
+		return strings.Clone(text), err
 	}
 	var b strings.Builder
 	b.WriteString(text[:m[0]])
@@ -63,7 +63,7 @@ func (r *Replacement) First(text string) string {
 		}
 	}
 	b.WriteString(text[m[1]:])
-	return b.String()
+	return b.String(), nil
 }
 
 // parseGroup parses what follows a $ and returns the group and the number of bytes.

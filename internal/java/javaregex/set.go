@@ -80,10 +80,13 @@ func (s set) not() set {
 
 func (s set) and(o set) set { return setOf(slices.Concat(s.not(), o.not())...).not() }
 
-// regexp returns the set in the syntax of package regexp.
+// regexp returns the set in the syntax of both matchers.
 func (s set) regexp() string {
 	if len(s) == 0 {
 		return `[^\x00-\x{10ffff}]`
+	}
+	if len(s) == 1 && s[0].first == s[0].last {
+		return fmt.Sprintf(`\x{%x}`, s[0].first)
 	}
 	var b strings.Builder
 	for _, x := range s {

@@ -12,7 +12,6 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
-	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // The kinds of conditions, which are those of the task's warnings.
@@ -243,7 +242,7 @@ func (v *Survey) Unmatched() (out []Condition) {
 }
 
 // hint returns what an expression that matches no table may have meant.
-func (v *Survey) hint(re *javaregex.Pattern, schemas bool) string {
+func (v *Survey) hint(re *pattern.Pattern, schemas bool) string {
 	const later = "a table created later is captured from then on"
 	var candidates []server.CapturedTable
 	for _, c := range v.catalog.All {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // Blocking has the pending requests for blocking snapshots; the first one is running. It is part of the
@@ -70,7 +71,7 @@ func (n *Blocking) stop(d *signalData) *Blocking {
 	next := &Blocking{Requests: slices.DeleteFunc(slices.Clone(n.Requests), func(r BlockingRequest) bool {
 		return slices.ContainsFunc(r.Tables, func(t string) bool {
 			return slices.ContainsFunc(d.Collections, func(c string) bool {
-				return strings.EqualFold(unquoted(c), unquoted(t)) || exactly("(?i)"+c)(unquoted(t))
+				return strings.EqualFold(unquoted(c), unquoted(t)) || exactly(&d.matcher, "(?i)"+c)(unquoted(t))
 			})
 		})
 	})}
@@ -102,10 +103,10 @@ func (q *BlockingRequest) Equal(o *BlockingRequest) bool {
 }
 
 // Choose returns the captured tables that are still to be read, and the expressions that match no table.
-func (q *BlockingRequest) Choose(tables []server.CapturedTable) (chosen []server.CapturedTable, without []string) {
+func (q *BlockingRequest) Choose(m *javaregex.Matcher, tables []server.CapturedTable) (chosen []server.CapturedTable, without []string) {
 	meant := map[uint32]bool{}
 	for _, e := range q.Tables {
-		named := namedInAnyCase(e, tables)
+		named := namedInAnyCase(m, e, tables)
 		if len(named) == 0 {
 			without = append(without, e)
 		}

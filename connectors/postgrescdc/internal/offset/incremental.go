@@ -175,7 +175,7 @@ func (n *Incremental) stop(d *signalData) *Incremental {
 		return nil
 	}
 	stopped := func(t IncrementalTable) bool {
-		meant := len(d.Collections) == 0 || slices.ContainsFunc(d.Collections, func(c string) bool { return exactly(c)(unquoted(t.Name)) || c == t.Name })
+		meant := len(d.Collections) == 0 || slices.ContainsFunc(d.Collections, func(c string) bool { return exactly(&d.matcher, c)(unquoted(t.Name)) || c == t.Name })
 		return meant && !t.Interrupted
 	}
 	next := *n

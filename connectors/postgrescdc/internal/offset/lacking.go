@@ -97,7 +97,7 @@ func (o *Lacking) dismiss(d *signalData) *Lacking {
 func (d *signalData) means() func(table string) bool {
 	var all []func(string) bool
 	for _, c := range d.Collections {
-		all = append(all, exactly(c))
+		all = append(all, exactly(&d.matcher, c))
 	}
 	return func(table string) bool {
 		return len(all) == 0 || slices.ContainsFunc(all, func(is func(string) bool) bool { return is(table) })

@@ -35,29 +35,29 @@ func checkCollection(expression string) error {
 	if unquoted(expression) != expression {
 		return nil
 	}
-	_, err := pattern.Compile(expression)
+	_, err := pattern.Compile(nil, expression)
 	return err
 }
 
 // exactly returns which names of tables an expression of a signal means if case counts, as it does in Debezium's
 // incremental snapshots. The expression is a regular expression, or a name with or without quotes.
-func exactly(expression string) func(table string) bool {
+func exactly(m *javaregex.Matcher, expression string) func(table string) bool {
 	name := unquoted(expression)
 	re, err := javaregex.Compile(expression)
-	return func(table string) bool { return table == name || err == nil && re.MatchString(table) }
+	return func(table string) bool { return table == name || err == nil && m.Match(re, table) }
 }
 
 // Named returns the tables that an expression of an incremental snapshot means.
-func Named(expression string, tables []server.CapturedTable) []server.CapturedTable {
-	means := exactly(expression)
+func Named(m *javaregex.Matcher, expression string, tables []server.CapturedTable) []server.CapturedTable {
+	means := exactly(m, expression)
 	return slices.DeleteFunc(slices.Clone(tables), func(t server.CapturedTable) bool { return !means(t.Name.String()) })
 }
 
 // namedInAnyCase returns the tables that an expression of a blocking snapshot means. For these Debezium ignores case, and
 // also matches "schema"."table".
-func namedInAnyCase(expression string, tables []server.CapturedTable) []server.CapturedTable {
+func namedInAnyCase(m *javaregex.Matcher, expression string, tables []server.CapturedTable) []server.CapturedTable {
 	name := unquoted(expression)
-	re, err := pattern.Compile(expression)
+	re, err := pattern.Compile(m, expression)
 	return slices.DeleteFunc(slices.Clone(tables), func(t server.CapturedTable) bool {
 		return t.Name.String() != name && (err != nil || !re.MatchString(t.Name.String()) && !re.MatchString(t.Name.SQL()))
 	})
@@ -65,12 +65,12 @@ func namedInAnyCase(expression string, tables []server.CapturedTable) []server.C
 
 // Filters returns the filter of the first matching condition by name of table. A condition ignores case only if it
 // matches none of the tables otherwise.
-func Filters(conditions []Condition, tables []server.CapturedTable) map[string]string {
+func Filters(m *javaregex.Matcher, conditions []Condition, tables []server.CapturedTable) map[string]string {
 	out := map[string]string{}
 	for _, c := range slices.Backward(conditions) {
-		meant := Named(c.Collection, tables)
+		meant := Named(m, c.Collection, tables)
 		if len(meant) == 0 {
-			meant = namedInAnyCase(c.Collection, tables)
+			meant = namedInAnyCase(m, c.Collection, tables)
 		}
 		for _, t := range meant {
 			out[t.Name.String()] = c.Filter
@@ -81,7 +81,7 @@ func Filters(conditions []Condition, tables []server.CapturedTable) map[string]s
 
 // NearestTable returns the captured table with the most similar name to an expression that matches none.
 func NearestTable(expression string, tables []server.CapturedTable) string {
-	if other := namedInAnyCase(expression, tables); len(other) > 0 {
+	if other := namedInAnyCase(new(javaregex.Matcher), expression, tables); len(other) > 0 {
 		return other[0].Name.String()
 	}
 	names := make([]string, len(tables))

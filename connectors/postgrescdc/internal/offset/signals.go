@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // The types of signals.
@@ -66,6 +67,8 @@ type signalData struct {
 	Conditions  []Condition `json:"additional-conditions"`
 	Surrogate   string      `json:"surrogate-key"`
 	Message     string      `json:"message"`
+
+	matcher javaregex.Matcher // of the expressions in Collections
 }
 
 // ParseSignal parses and validates a signal.
@@ -164,6 +167,9 @@ func (r Requests) Apply(s connect.Signal) (next Requests, message string, err er
 		next.Incremental = r.Incremental.pause(s.Type == SignalPause)
 	case SignalLog:
 		message = d.Message
+	}
+	if err := d.matcher.Err(); err != nil {
+		return r, "", err
 	}
 	return next, message, err
 }

@@ -24,6 +24,8 @@ func TestSignals(t *testing.T) {
 		{"stop one", `{"tables":[{"name":"public.x"},{"name":"public.y"}],"after":["1"]}`, SignalStop, `{"data-collections":["public.x"]}`, `{"tables":[{"name":"public.y"}]}`, ""},
 		{"stop by a quoted name", `{"tables":[{"name":"public.X"},{"name":"public.x"}]}`, SignalStop, `{"data-collections":["public.\"X\""]}`, `{"tables":[{"name":"public.x"}]}`, ""},
 		{"stop in one case", `{"tables":[{"name":"public.X"},{"name":"public.x"}]}`, SignalStop, `{"data-collections":["public.x"]}`, `{"tables":[{"name":"public.X"}]}`, ""},
+		{"stop by an expression that fails", `{"tables":[{"name":"éÉ"}]}`, SignalStop, `{"data-collections":["(?i)(.)\\1"]}`, `{"tables":[{"name":"éÉ"}]}`,
+			"match regular expression `(?i)(.)\\1` with \"éÉ\": a back-reference with (?i) is not supported for a text that has a letter outside ASCII in two cases; write (?iu)"},
 		{"pause", `{"tables":[{"name":"public.x"}],"after":["1"]}`, SignalPause, ``, `{"tables":[{"name":"public.x"}],"after":["1"],"paused":true}`, ""},
 		{"resume", `{"tables":[{"name":"public.x"}],"paused":true}`, SignalResume, ``, `{"tables":[{"name":"public.x"}]}`, ""},
 		{"pause nothing", ``, SignalPause, ``, ``, ""},

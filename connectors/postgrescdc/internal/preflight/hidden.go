@@ -9,7 +9,6 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
-	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // checkHidden finds expressions of a mask or of column.exclude.list that miss the columns which they are probably meant
@@ -45,7 +44,7 @@ var unescaped = strings.NewReplacer("[.]", ".", `\.`, ".", "^", "", "$", "", `"`
 
 // matchColumns reports whether an expression matches a column of a captured table. If it does not, meant says what it
 // may have been meant for: a column whose name it has with more or fewer parts or with a typo, or a table that it names.
-func (p *inspection) matchColumns(re *javaregex.Pattern) (matches bool, meant string) {
+func (p *inspection) matchColumns(re *pattern.Pattern) (matches bool, meant string) {
 	written := strings.ToLower(unescaped.Replace(pattern.Written(re)))
 	parts := append([]string{""}, strings.Split(written, ".")...)
 	inTable, column := parts[len(parts)-2], parts[len(parts)-1]

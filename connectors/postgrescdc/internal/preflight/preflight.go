@@ -52,7 +52,7 @@ func Check(ctx context.Context, conn *pgx.Conn, s *settings.Settings) ([]Finding
 	if err := p.checkPlans(ctx, conn); err != nil {
 		return nil, err
 	}
-	return p.findings, nil
+	return p.findings, s.Filter.Err()
 }
 
 // check runs the checks that need no further queries.

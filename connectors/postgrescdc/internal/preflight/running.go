@@ -34,7 +34,7 @@ func CheckRunning(ctx context.Context, conn *pgx.Conn, s *settings.Settings) ([]
 	}
 	p.start = &Start{Again: true}
 	p.check()
-	return p.findings, nil
+	return p.findings, s.Filter.Err()
 }
 
 // as runs a check whose findings are warnings of a kind while a task runs.

@@ -57,6 +57,9 @@ func CheckStart(ctx context.Context, conn *pgx.Conn, s *settings.Settings, start
 	}
 	p.start = &start
 	p.check()
+	if err := s.Filter.Err(); err != nil {
+		return nil, -1, err
+	}
 	var fatal []Finding
 	for _, f := range p.findings {
 		if f.Fatal {

@@ -158,7 +158,7 @@ func readCatalog(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn,
 	for _, t := range c.All {
 		c.assign(t)
 	}
-	return c, nil
+	return c, s.Filter.Err()
 }
 
 // assign enters a table as a member, or as a descendant with another topic, of its ancestors.

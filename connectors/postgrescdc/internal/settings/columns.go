@@ -12,6 +12,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // ColumnRules mask, truncate and annotate column values. They are immutable and safe for concurrent
@@ -43,14 +44,14 @@ const maxStars = 1 << 16
 
 // newColumnRules reads the families of keys from props. A malformed key is an error, since its
 // column would be written unmasked.
-func newColumnRules(props map[string]string) (*ColumnRules, connect.ConfigErrors) {
+func newColumnRules(m *javaregex.Matcher, props map[string]string) (*ColumnRules, connect.ConfigErrors) {
 	r := &ColumnRules{}
 	var errs connect.ConfigErrors
 	for _, name := range sortedKeys(props) {
 		if !strings.HasPrefix(name, "column.mask.") && !strings.HasPrefix(name, "column.truncate.") {
 			continue
 		}
-		rule, err := parseColumnRule(name, props[name])
+		rule, err := parseColumnRule(m, name, props[name])
 		if err != nil {
 			errs = append(errs, *Invalid(HideSalt(name), "", err.Error(), ""))
 			continue
@@ -59,7 +60,7 @@ func newColumnRules(props map[string]string) (*ColumnRules, connect.ConfigErrors
 	}
 	slices.SortStableFunc(r.Masks, func(a, b ColumnRule) int { return a.strength() - b.strength() })
 	for key, to := range map[string]*pattern.List{"column.propagate.source.type": &r.propagateColumns, "datatype.propagate.source.type": &r.propagateTypes} {
-		patterns, err := pattern.ParseList(props[key])
+		patterns, err := pattern.ParseList(m, props[key])
 		if err != nil {
 			errs = append(errs, *Invalid(key, props[key], err.Error(), ""))
 		}
@@ -99,8 +100,8 @@ func HideSalt(name string) string {
 	return name
 }
 
-func parseColumnRule(name, value string) (*ColumnRule, error) {
-	columns, err := pattern.ParseList(value)
+func parseColumnRule(matcher *javaregex.Matcher, name, value string) (*ColumnRule, error) {
+	columns, err := pattern.ParseList(matcher, value)
 	if err != nil {
 		return nil, err
 	}

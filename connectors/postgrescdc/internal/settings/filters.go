@@ -21,16 +21,17 @@ type Filter struct {
 	columnIn, ColumnOut   pattern.List
 	messageIn, messageOut pattern.List
 	snapshotIn            pattern.List
+	matcher               *javaregex.Matcher
 	signalTable           string
 	selection             string
 	skipsByChoice         bool
 	skipped               [256]bool
-	Keys                  []*javaregex.Pattern // match schema.table.column, in the order of the key
+	Keys                  []*pattern.Pattern // match schema.table.column, in the order of the key
 }
 
 // newFilter reads the include and exclude lists. Parse reports lists that exclude each other.
-func newFilter(c connect.Config) (*Filter, connect.ConfigErrors) {
-	f := &Filter{signalTable: strings.ToLower(listText(c, "signal.data.collection"))}
+func newFilter(m *javaregex.Matcher, c connect.Config) (*Filter, connect.ConfigErrors) {
+	f := &Filter{matcher: m, signalTable: strings.ToLower(listText(c, "signal.data.collection"))}
 	for _, key := range []string{"schema.include.list", "schema.exclude.list", "table.include.list", "table.exclude.list"} {
 		f.selection += listText(c, key) + "\n"
 	}
@@ -45,7 +46,7 @@ func newFilter(c connect.Config) (*Filter, connect.ConfigErrors) {
 		{"message.prefix.include.list", &f.messageIn}, {"message.prefix.exclude.list", &f.messageOut},
 		{"snapshot.include.collection.list", &f.snapshotIn},
 	} {
-		patterns, err := pattern.ParseList(listText(c, l.key))
+		patterns, err := pattern.ParseList(m, listText(c, l.key))
 		if err != nil {
 			errs = append(errs, *Invalid(l.key, listText(c, l.key), err.Error(), ""))
 		}
@@ -96,12 +97,21 @@ func (f *Filter) parseKeys(list string) error {
 			if column == "" {
 				return fmt.Errorf("'%s' has an empty column name", part)
 			}
-			re, err := pattern.Compile(table + "." + column)
+			re, err := pattern.Compile(f.matcher, table+"."+column)
 			if err != nil {
 				return err
 			}
 			f.Keys = append(f.Keys, re)
 		}
+	}
+	return nil
+}
+
+// Err returns the first error of a match of any expression in the settings, such as that it took too long. Since then, none of
+// them has matched anything. So whoever lists tables, plans one, or returns records or findings checks this afterwards.
+func (f *Filter) Err() error {
+	if err := f.matcher.Err(); err != nil {
+		return fmt.Errorf("select tables, columns and messages: %w", err)
 	}
 	return nil
 }
@@ -189,14 +199,14 @@ func (s *Settings) Statement(schema, table string) (string, bool) {
 
 // IdentityRule sets the replica identity of the tables that match.
 type IdentityRule struct {
-	table    *javaregex.Pattern
+	table    *pattern.Pattern
 	Identity string // DEFAULT, FULL, NOTHING, INDEX
 	Index    string // only for INDEX
 }
 
 var identityForm = regexp.MustCompile(`(?i)^([^\s:]+):(DEFAULT|FULL|NOTHING|INDEX\s+("[^"]+"|\w+))$`)
 
-func parseIdentities(list string) ([]IdentityRule, error) {
+func parseIdentities(matcher *javaregex.Matcher, list string) ([]IdentityRule, error) {
 	var out []IdentityRule
 	for _, part := range strings.Split(list, ",") {
 		if part = strings.TrimSpace(part); part == "" {
@@ -206,7 +216,7 @@ func parseIdentities(list string) ([]IdentityRule, error) {
 		if m == nil {
 			return nil, fmt.Errorf("'%s' is not of the form table:DEFAULT, FULL, NOTHING or INDEX name", part)
 		}
-		re, err := pattern.Compile(m[1])
+		re, err := pattern.Compile(matcher, m[1])
 		if err != nil {
 			return nil, err
 		}
@@ -234,5 +244,5 @@ func (p *PublicationSettings) Identity(schema, table string) (*IdentityRule, err
 
 // Rank returns the index of the first expression in table.include.list that matches the table.
 func (f *Filter) Rank(n TableName) int {
-	return slices.IndexFunc(f.TableIn, func(re *javaregex.Pattern) bool { return re.MatchString(n.String()) })
+	return slices.IndexFunc(f.TableIn, func(re *pattern.Pattern) bool { return re.MatchString(n.String()) })
 }

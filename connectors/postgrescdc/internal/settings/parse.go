@@ -13,13 +13,15 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/debezium"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // parser builds the settings and collects configuration errors.
 type parser struct {
-	c      connect.Config
-	chosen map[string]string
-	errs   connect.ConfigErrors
+	c       connect.Config
+	chosen  map[string]string
+	errs    connect.ConfigErrors
+	matcher *javaregex.Matcher // of all expressions
 }
 
 func (p *parser) fail(key, rule, hint string) {
@@ -185,7 +187,7 @@ func (p *parser) publication() PublicationSettings {
 	if c.Millis(KeyCheckInterval) < 10*time.Millisecond {
 		p.fail(KeyCheckInterval, "must be at least 10", "")
 	}
-	identities, err := parseIdentities(c.String("replica.identity.autoset.values"))
+	identities, err := parseIdentities(p.matcher, c.String("replica.identity.autoset.values"))
 	if err != nil {
 		p.fail("replica.identity.autoset.values", err.Error(), "write schema.table:FULL,schema.other:INDEX name")
 	}

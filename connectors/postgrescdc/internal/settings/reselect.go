@@ -74,7 +74,7 @@ var reselectKeys = []string{
 
 func (p *parser) reselectOptions(prefix string, options map[string]string) *ReselectRules {
 	list := func(name string) pattern.List {
-		l, err := pattern.ParseList(options[name])
+		l, err := pattern.ParseList(p.matcher, options[name])
 		if err != nil {
 			p.fail(prefix+name, err.Error(), "write schema.table:column, separated by commas")
 		}

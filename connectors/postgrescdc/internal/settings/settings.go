@@ -9,6 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/debezium"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // Version is the Debezium release whose settings, events and offsets are supported.
@@ -191,7 +192,7 @@ const defaultQueueBytes = 4 << 20
 // the wording of Debezium 3.7 where that reports the same error. The settings are only usable if
 // there are none.
 func Parse(c connect.Config) (*Settings, connect.ConfigErrors) {
-	p := &parser{c: c, chosen: map[string]string{}}
+	p := &parser{c: c, matcher: new(javaregex.Matcher), chosen: map[string]string{}}
 	p.choices()
 	p.crossKey()
 	s := &Settings{
@@ -199,9 +200,9 @@ func Parse(c connect.Config) (*Settings, connect.ConfigErrors) {
 		Format: p.format(), Snapshot: p.snapshot(), Runtime: p.runtime(), Signals: p.signals(), Notifications: p.notices(), Reselect: p.reselect(),
 	}
 	var errs connect.ConfigErrors
-	s.Filter, errs = newFilter(c)
+	s.Filter, errs = newFilter(p.matcher, c)
 	p.errs = append(p.errs, errs...)
-	s.Columns, errs = newColumnRules(c.Raw())
+	s.Columns, errs = newColumnRules(p.matcher, c.Raw())
 	p.errs = append(p.errs, errs...)
 	p.errs = append(p.errs, checkUnsupported(c.Raw())...)
 	return s, p.sorted()

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
-	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // workSchemas are those in which extensions keep tables of their own, which they expect not to be published: pg_repack
@@ -20,7 +19,7 @@ const ChunkSchema = "_timescaledb_internal"
 // expression that would match in any schema does not.
 func (f *Filter) leavesAlone(schema, table string) bool {
 	names := func(list pattern.List, rest string) bool {
-		return slices.ContainsFunc(list, func(re *javaregex.Pattern) bool {
+		return slices.ContainsFunc(list, func(re *pattern.Pattern) bool {
 			return re.MatchString(schema+rest) && !re.MatchString("some_schema"+rest)
 		})
 	}

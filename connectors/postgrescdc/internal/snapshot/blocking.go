@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/java/javaregex"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
@@ -94,11 +95,16 @@ func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, m
 		tables, err = r.dueTables(ctx, conn.PgConn(), tables)
 		return tables, nil, err
 	}
-	chosen, without := r.Request.Choose(tables)
+	var m javaregex.Matcher
+	chosen, without := r.Request.Choose(&m, tables)
+	filters := offset.Filters(&m, r.Request.Conditions, tables)
+	if err := m.Err(); err != nil {
+		return nil, nil, err
+	}
 	for _, e := range without {
 		r.Unknown(e, tables)
 	}
-	return chosen, offset.Filters(r.Request.Conditions, tables), nil
+	return chosen, filters, nil
 }
 
 // dueTables returns those of the rows that are due whose tables still exist.

@@ -24,6 +24,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // Chunk is one chunk of an incremental snapshot, from its request until its rows are
@@ -157,11 +158,15 @@ func (r *ChunkReader) resolve(ctx context.Context, t offset.IncrementalTable) ([
 	if err != nil {
 		return nil, err
 	}
-	out, filters := []offset.IncrementalTable{}, offset.Filters(t.Conditions, tables)
-	for _, c := range offset.Named(t.Name, tables) {
+	var m javaregex.Matcher
+	out, filters := []offset.IncrementalTable{}, offset.Filters(&m, t.Conditions, tables)
+	for _, c := range offset.Named(&m, t.Name, tables) {
 		if name := c.Name.String(); !r.s.Filter.Signals(c.Name.Schema, c.Name.Table) {
 			out = append(out, offset.IncrementalTable{Name: name, Filter: cmp.Or(filters[name], t.Filter)})
 		}
+	}
+	if err := m.Err(); err != nil {
+		return nil, err
 	}
 	if len(out) == 0 {
 		r.unknown(t.Name, tables)

@@ -3,6 +3,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,7 +78,7 @@ func (p *Planner) Plan(r Relation, known *CatalogTable) (*Plan, error) {
 		Captured: p.s.Filter.Table(r.Name.Schema, r.Name.Table), SignalTable: p.s.Filter.Signals(r.Name.Schema, r.Name.Table),
 	}
 	if !t.Captured {
-		return t, nil
+		return t, p.s.Filter.Err()
 	}
 	t.ChunkKey = known.ChunkKey(&r)
 	keys, chosen := p.keyOf(&r, known)
@@ -108,7 +109,8 @@ func (p *Planner) Plan(r Relation, known *CatalogTable) (*Plan, error) {
 		t.Primary = known.key
 	}
 	t.Fingerprint = fingerprintOf(t, t.Primary)
-	return t, p.build(t, keys)
+	err := p.build(t, keys)
+	return t, cmp.Or(p.s.Filter.Err(), err)
 }
 
 // AllowNull returns a plan in which a column allows null. It is used when a row has a null in a column

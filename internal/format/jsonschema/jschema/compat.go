@@ -3,9 +3,11 @@
 package jschema
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // Check returns the changes because of which the new schema does not accept everything that the
@@ -21,7 +23,7 @@ func Check(old, now *Schema) ([]Difference, error) {
 		c := &comparison{known: map[pair][]Difference{}, open: map[pair]bool{}, incompatible: incompatible, budget: &spent}
 		at := &diff{comparison: c}
 		at.compare(old, now)
-		if err := spent.Err(); err != nil {
+		if err := cmp.Or(c.matcher.Err(), spent.Err()); err != nil {
 			return nil, err
 		}
 		found := map[pair][]Difference{}
@@ -46,6 +48,7 @@ type comparison struct {
 	incompatible map[pair][]Difference // from the previous pass
 	assumed      bool                  // an open pair was assumed to be compatible
 	budget       *budget.Budget
+	matcher      javaregex.Matcher
 }
 
 // diff collects the incompatible differences below a path.

@@ -4,9 +4,11 @@ package jschema
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/connectd/connectd/internal/budget"
 	"github.com/connectd/connectd/internal/java/javamap"
+	"github.com/connectd/connectd/internal/java/javaregex"
 )
 
 // open reports whether an object or array accepts every other property or item.
@@ -14,10 +16,20 @@ func (s *Schema) open() bool {
 	return !s.Closed && s.Rest == nil && len(s.patterns) == 0 && (s.Unevaluated == nil || s.Unevaluated.Kind == Any)
 }
 
+// matches matches a name with a pattern of patternProperties. The cost of backtracking is only known afterwards: all of
+// the budget lasts for about four seconds of it.
+func (c *comparison) matches(p *javaregex.Pattern, name string) bool {
+	if p.Backtracks() {
+		began := time.Now()
+		defer func() { c.budget.Spend(int(time.Since(began) / 64)) }()
+	}
+	return c.matcher.Match(p, name)
+}
+
 // other returns the schema for a property or item that is not listed, if there is one.
 func (d *diff) other(s *Schema, name string) *Schema {
 	for _, p := range s.patterns {
-		if d.budget.Spend(budget.Step+len(name)*p.length) && p.pattern.MatchString(name) {
+		if d.budget.Spend(budget.Step+len(name)*p.length) && d.matches(p.pattern, name) {
 			return p.schema
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/internal/format/avro/avroschema"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // recorded is a line of testdata/compat.jsonl, which test/peers/confluent/record.sh has recorded
@@ -91,5 +92,19 @@ func TestReferences(t *testing.T) {
 	delete(refs, "http://acme.example/types.json")
 	if _, err := Parse(v, refs); err == nil || !strings.Contains(err.Error(), "$ref types.json#/definitions/name: no reference to this schema is registered") {
 		t.Errorf("error %v", err)
+	}
+}
+
+func TestFailedMatchOfAPatternIsAnError(t *testing.T) {
+	parse := func(text string) *Schema {
+		v, err := avroschema.ParseJSON([]byte(text))
+		testkit.Must(t, err)
+		s, err := Parse(v, nil)
+		testkit.Must(t, err)
+		return s
+	}
+	old, now := parse(`{"type":"object","properties":{"éÉ":{"type":"string"}}}`), parse(`{"type":"object","patternProperties":{"(?i)(.)\\1":{"type":"number"}}}`)
+	if found, err := Check(old, now); err == nil || !strings.Contains(err.Error(), "match regular expression") {
+		t.Errorf("differences %v, error %v", found, err)
 	}
 }
