@@ -134,35 +134,39 @@ func isTestSupport(path string) bool {
 	return strings.Contains(path, "test/") || strings.HasPrefix(path, "internal/testkit/") || strings.HasPrefix(path, "bench/")
 }
 
-// usedBy names the only directory that may import each dependency.
-var usedBy = map[string]string{
-	"github.com/IBM/sarama":               "internal/kafka",
-	"github.com/DataDog/sketches-go":      "transforms/window",
-	"github.com/axiomhq/hyperloglog":      "transforms/window",
-	"github.com/cockroachdb/pebble":       "internal/engine/state",
-	"github.com/expr-lang/expr":           "internal/expr",
-	"github.com/prometheus/client_golang": "internal/engine/metrics",
-	"github.com/twmb/franz-go":            "internal/broker",
-	"github.com/spf13/cobra":              "internal/cli",
-	"github.com/lmittmann/tint":           "internal/server",
-	"go.yaml.in/yaml":                     "config",
-	"github.com/hamba/avro":               "internal/format/avro",
-	"github.com/riferrei/srclient":        "internal/registry",
-	"github.com/jackc/pglogrepl":          "connectors/postgrescdc",
-	"github.com/chromedp":                 "test",
-	"github.com/youmark/pkcs8":            "internal/java/javakeystore",
-	"software.sslmate.com/src/go-pkcs12":  "internal/java/javakeystore",
+// usedBy names the only directories that may import each dependency.
+var usedBy = map[string][]string{
+	"github.com/IBM/sarama":               {"internal/kafka"},
+	"github.com/DataDog/sketches-go":      {"transforms/window"},
+	"github.com/axiomhq/hyperloglog":      {"transforms/window"},
+	"github.com/cockroachdb/pebble":       {"internal/engine/state"},
+	"github.com/expr-lang/expr":           {"internal/expr"},
+	"github.com/prometheus/client_golang": {"internal/engine/metrics"},
+	"github.com/twmb/franz-go":            {"internal/broker"},
+	"github.com/spf13/cobra":              {"internal/cli"},
+	"github.com/lmittmann/tint":           {"internal/server"},
+	"go.yaml.in/yaml":                     {"config"},
+	"github.com/hamba/avro":               {"internal/format/avro"},
+	"github.com/riferrei/srclient":        {"internal/registry"},
+	"github.com/jackc/pglogrepl":          {"connectors/postgrescdc"},
+	"github.com/chromedp":                 {"test"},
+	"github.com/youmark/pkcs8":            {"internal/java/javakeystore"},
+	"software.sslmate.com/src/go-pkcs12":  {"internal/java/javakeystore"},
+	"github.com/xdg-go/scram":             {"internal/kafka", "internal/broker/sasl"},
+	"github.com/bufbuild/protocompile":    {"internal/format/protobuf/protoschema"},
+	"google.golang.org/protobuf":          {"internal/format/protobuf"},
+	"github.com/dlclark/regexp2":          {"internal/java/javaregex"},
 }
 
-func TestDependenciesAreUsedByOneDirectory(t *testing.T) {
+func TestDependenciesStayInTheirDirectories(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.isTest() || isTestSupport(s.path) {
 			continue
 		}
 		for _, path := range s.imports() {
-			for dep, dir := range usedBy {
-				if strings.HasPrefix(path, dep) && s.dir() != dir && !strings.HasPrefix(s.dir(), dir+"/") {
-					t.Errorf("%s imports %s, which only %s may use", s.path, path, dir)
+			for dep, dirs := range usedBy {
+				if strings.HasPrefix(path, dep) && !slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(s.dir()+"/", dir+"/") }) {
+					t.Errorf("%s imports %s, which only %s may use", s.path, path, strings.Join(dirs, " and "))
 				}
 			}
 		}

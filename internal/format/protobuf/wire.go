@@ -64,7 +64,7 @@ func next(data []byte) (tag int, wire protowire.Type, number uint64, inner, rest
 	data, tag, wire = data[n:], int(key>>3), protowire.Type(key&7)
 	switch wire {
 	case protowire.VarintType:
-		number, n = binary.Uvarint(data)
+		number, n = protowire.ConsumeVarint(data)
 	case protowire.Fixed64Type:
 		number, n = protowire.ConsumeFixed64(data)
 	case protowire.Fixed32Type:
