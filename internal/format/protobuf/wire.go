@@ -54,11 +54,11 @@ func (k kind) wire() protowire.Type {
 
 var errTruncated = errors.New("the message ends too early")
 
-// next reads one field. For varints and fixed numbers, number is the value; for all else, inner is. Varints and
-// lengths are left to package binary, here and in write.go: its functions are inlined, and those of protowire are not.
+// next reads one field. For varints and fixed numbers, number is the value; for all else, inner is. Where package
+// binary is used, here and in write.go, it takes fewer instructions than protowire, since it is inlined.
 func next(data []byte) (tag int, wire protowire.Type, number uint64, inner, rest []byte, err error) {
-	key, n := binary.Uvarint(data)
-	if n <= 0 || key>>3 == 0 || key>>3 > uint64(protowire.MaxValidNumber) {
+	key, n := binary.Uvarint(data)                    // 0 if it is invalid
+	if key>>3-1 >= uint64(protowire.MaxValidNumber) { // or the number is 0
 		return 0, 0, 0, nil, nil, errTruncated
 	}
 	data, tag, wire = data[n:], int(key>>3), protowire.Type(key&7)
