@@ -16,9 +16,6 @@ type api struct {
 	flexible int16
 	// layout is the layout of the flexible versions, if kmsg decodes them.
 	layout layout
-	// request makes an empty request. kmsg.RequestForKey would do the same, and put the codecs
-	// of all other APIs into the binary: 1.8 MB.
-	request func() kmsg.Request
 	// Exactly one of these is set. A handler's error closes the connection.
 	handle func(context.Context, *conn, kmsg.Request) (kmsg.Response, error)
 	raw    func(*conn, context.Context, *call) error
@@ -28,20 +25,13 @@ type api struct {
 type request[T any] interface {
 	*T
 	kmsg.Request
-	Default()
-}
-
-func empty[Q request[T], T any]() kmsg.Request {
-	q := Q(new(T))
-	q.Default()
-	return q
 }
 
 // on returns an API whose request and response are decoded and encoded by kmsg.
 func on[Q request[T], T any](first, last int16, fn func(*conn, context.Context, Q) (kmsg.Response, error)) api {
 	var q Q
 	return api{
-		name: kmsg.NameForKey(q.Key()), key: q.Key(), first: first, last: last, request: empty[Q],
+		name: kmsg.NameForKey(q.Key()), key: q.Key(), first: first, last: last,
 		handle: func(ctx context.Context, c *conn, r kmsg.Request) (kmsg.Response, error) { return fn(c, ctx, r.(Q)) },
 	}
 }
@@ -54,8 +44,8 @@ func apis() []api {
 	list := []api{
 		// Clients take version 0 as a sign that compression is supported; batches in the
 		// formats of versions below 3 are rejected.
-		{name: "Produce", key: 0, first: 0, last: 11, request: empty[*kmsg.ProduceRequest], raw: (*conn).produce},
-		{name: "Fetch", key: 1, first: 4, last: 18, request: empty[*kmsg.FetchRequest], raw: (*conn).fetch},
+		{name: "Produce", key: 0, first: 0, last: 11, raw: (*conn).produce},
+		{name: "Fetch", key: 1, first: 4, last: 18, raw: (*conn).fetch},
 		on(1, 9, (*conn).listOffsets),
 		on(0, 13, (*conn).metadata),
 		on(2, 9, (*conn).offsetCommit),
@@ -108,7 +98,7 @@ func apis() []api {
 }
 
 func firstFlexible(a api) int16 {
-	r := a.request()
+	r := kmsg.RequestForKey(a.key)
 	for v := a.first; v <= a.last; v++ {
 		if r.SetVersion(v); r.IsFlexible() {
 			return v

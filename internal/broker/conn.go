@@ -277,7 +277,7 @@ func (c *conn) dispatch(ctx context.Context, q *call) error {
 		q.out = c.unsupportedVersion().AppendTo(q.out)
 		return c.send(q)
 	}
-	r := q.api.request()
+	r := kmsg.RequestForKey(q.api.key)
 	r.SetVersion(q.version)
 	if err := q.decode(r); err != nil {
 		return err
