@@ -14,8 +14,8 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -98,12 +98,12 @@ func (h *history) any(condition string) string {
 func (h *history) try(format string, args ...any) {
 	h.t.Helper()
 	sql := fmt.Sprintf(format, args...)
-	err := server.Run(h.t.Context(), h.app.conn.PgConn(), sql)
+	err := postgres.Run(h.t.Context(), h.app.conn.PgConn(), sql)
 	if err == nil {
 		h.trace = append(h.trace, sql)
 	}
-	refused := server.Code(err) == "55000" && strings.Contains(err.Error(), "replica identity")
-	if server.Code(err) == "40P01" || refused && !h.excused && h.props["publication.autocreate.mode"] == "" {
+	refused := postgres.Code(err) == "55000" && strings.Contains(err.Error(), "replica identity")
+	if postgres.Code(err) == "40P01" || refused && !h.excused && h.props["publication.autocreate.mode"] == "" {
 		h.t.Errorf("the application cannot run %s: %v", sql, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // attempt is the state of rows that are due in this run of the task.
@@ -90,7 +91,7 @@ func (t *task) readLater(err error, rows ...offset.Due) {
 	for _, d := range rows {
 		a := t.attemptOf(d)
 		if a.retryAt = t.now().Add(a.retries.Next()); err != nil {
-			t.report.failed(d.Name, server.RedactValues(err).Error())
+			t.report.failed(d.Name, postgres.RedactValues(err).Error())
 		}
 	}
 	t.urgent = true
@@ -102,7 +103,7 @@ const warnSnapshotFailed = "snapshot_failed"
 // gaveUp warns that the snapshot of a signal has failed, until another one has read the table.
 func (t *task) gaveUp(name string, err error) {
 	t.warnings.Set(warnSnapshotFailed, name, "the requested snapshot of "+name+" has failed, and the table was skipped; "+
-		"send the signal again when the cause is fixed: "+server.RedactValues(err).Error())
+		"send the signal again when the cause is fixed: "+postgres.RedactValues(err).Error())
 	t.urgent = true
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -149,12 +150,12 @@ func TestServerOfAnotherIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	repl, err := server.DialReplication(t.Context(), other.settings())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(repl)
+	defer postgres.CloseConn(repl)
 	f, err := preflight.SameServer(t.Context(), conn.PgConn(), repl)
 	if err != nil || f == nil || !f.Fatal || !strings.Contains(f.What, "different servers") {
 		t.Errorf("the finding is %+v, %v", f, err)

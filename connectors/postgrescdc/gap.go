@@ -8,6 +8,7 @@ import (
 	"errors"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // warnGap is the kind of the warning that a snapshot stands in for changes that could not be streamed.
@@ -18,7 +19,7 @@ func (t *task) confirm(ctx context.Context) error {
 	if t.owner == nil {
 		return nil
 	}
-	return server.Wrap("confirm that the task still runs here", t.owner(ctx))
+	return postgres.Wrap("confirm that the task still runs here", t.owner(ctx))
 }
 
 // confirmGap returns err, unless that is a gap and the task has been moved. Its successor advances the slot, which looks like

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 const warnHeartbeat = "heartbeat_query_failed"
@@ -34,10 +35,10 @@ func (t *task) runHeartbeatQuery(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		err := own.Do(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return server.Run(ctx, conn, statement) })
+		err := own.Do(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return postgres.Run(ctx, conn, statement) })
 		if ctx.Err() != nil {
 			return
 		}
-		t.warnings.Check(warnHeartbeat, t.s.Slot.Name, "heartbeat.action.query failed; retrying at the next heartbeat", server.RedactValues(err))
+		t.warnings.Check(warnHeartbeat, t.s.Slot.Name, "heartbeat.action.query failed; retrying at the next heartbeat", postgres.RedactValues(err))
 	}
 }

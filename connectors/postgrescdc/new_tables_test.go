@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 func (w *world) lines() []string {
@@ -124,9 +125,9 @@ func TestNewTableWithOpenTransaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := session.PgConn()
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	w.exec("CREATE TABLE b (id int PRIMARY KEY, v text); INSERT INTO b VALUES (1, 'before')")
-	if err := server.Run(t.Context(), conn, "BEGIN; INSERT INTO b VALUES (2, 'late')"); err != nil {
+	if err := postgres.Run(t.Context(), conn, "BEGIN; INSERT INTO b VALUES (2, 'late')"); err != nil {
 		t.Fatal(err)
 	}
 	w.eventually("the table is published", func() bool {
@@ -134,7 +135,7 @@ func TestNewTableWithOpenTransaction(t *testing.T) {
 		r.commit(b, len(b.Records))
 		return w.scalar("SELECT count(*) FROM pg_publication_tables WHERE tablename = 'b'") == "1"
 	})
-	if err := server.Run(t.Context(), conn, "COMMIT"); err != nil {
+	if err := postgres.Run(t.Context(), conn, "COMMIT"); err != nil {
 		t.Fatal(err)
 	}
 	r.until(3)

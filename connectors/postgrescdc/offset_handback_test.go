@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // TestHandBackAfterRowsOfOneLSN: rows of one COPY share an LSN, those of several statements do not.
@@ -49,7 +49,7 @@ func (w *world) copy(table, rows string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	if _, err := conn.CopyFrom(ctx, strings.NewReader(rows), "COPY "+table+" FROM STDIN"); err != nil {
 		w.t.Fatal(err)
 	}

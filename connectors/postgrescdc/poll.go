@@ -10,11 +10,11 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/snapshot"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // ahead returns the LSN of the next queued change or commit; zero if none is queued.
@@ -171,11 +171,11 @@ func (t *task) again(ctx context.Context, data []byte, err error) bool {
 	if ctx.Err() != nil {
 		return true
 	}
-	if !server.IsRetriable(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
+	if !postgres.IsRetriable(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
 		return false
 	}
 	if t.catalog != nil {
-		server.CloseConn(t.catalog.PgConn())
+		postgres.CloseConn(t.catalog.PgConn())
 		t.catalog = nil
 	}
 	t.warnings.Check(warnLookup, t.s.Server.Database, "table lookup failed; retrying, and no changes are written until it succeeds", err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -55,7 +56,7 @@ func TestStartErrorHasTheFix(t *testing.T) {
 			r, err := w.tryStart()
 			r.stop()
 			var start *preflight.StartError
-			if !errors.As(err, &start) || server.IsRetriable(err) || !strings.Contains(err.Error(), names.Replace(c.want)) || !strings.Contains(err.Error(), "\n    "+names.Replace(c.sql)) {
+			if !errors.As(err, &start) || postgres.IsRetriable(err) || !strings.Contains(err.Error(), names.Replace(c.want)) || !strings.Contains(err.Error(), "\n    "+names.Replace(c.sql)) {
 				t.Fatalf("the start ends with %v, want %s and %s", err, names.Replace(c.want), names.Replace(c.sql))
 			}
 			if !strings.Contains(c.ddl, "PUBLICATION") {
@@ -94,7 +95,7 @@ func TestStartOnAnUnconfiguredServer(t *testing.T) {
 	w := ownWorld(t, oneTable, pgtest.Options{Settings: map[string]string{"wal_level": "minimal", "max_wal_senders": "0"}}, nil)
 	r, err := w.tryStart()
 	r.stop()
-	if err == nil || server.IsRetriable(err) || !strings.Contains(err.Error(), "wal_level is minimal") || !strings.Contains(err.Error(), "\n    ALTER SYSTEM SET wal_level = logical;") {
+	if err == nil || postgres.IsRetriable(err) || !strings.Contains(err.Error(), "wal_level is minimal") || !strings.Contains(err.Error(), "\n    ALTER SYSTEM SET wal_level = logical;") {
 		t.Errorf("the start ends with %v", err)
 	}
 	w.nothingMade()
@@ -139,7 +140,7 @@ func TestNoFreeSlot(t *testing.T) {
 	w.exec("SELECT pg_create_physical_replication_slot('other')")
 	r, err := w.tryStart()
 	r.stop()
-	if err == nil || !server.IsRetriable(err) || !strings.Contains(err.Error(), "all 1 replication slots are in use") || !strings.Contains(err.Error(), "ALTER SYSTEM SET max_replication_slots = 5;") {
+	if err == nil || !postgres.IsRetriable(err) || !strings.Contains(err.Error(), "all 1 replication slots are in use") || !strings.Contains(err.Error(), "ALTER SYSTEM SET max_replication_slots = 5;") {
 		t.Fatalf("the start ends with %v", err)
 	}
 	w.nothingMade()
@@ -183,7 +184,7 @@ func TestCheckWhileTablesAreDropped(t *testing.T) {
 	w := newWorld(t, oneTable+"; CREATE TABLE b (id int PRIMARY KEY, v text, w text); CREATE TABLE c (id int, v text); CREATE SCHEMA s; CREATE TABLE s.d (id int)", nil)
 	conn, err := server.OpenSQL(context.Background(), w.settings(), server.RoleCatalog)
 	testkit.Must(t, err)
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	_, err = conn.Exec(context.Background(), "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM pg_class")
 	testkit.Must(t, err)
 	w.exec("ALTER TABLE b DROP COLUMN w; DROP TABLE c; DROP SCHEMA s CASCADE")

@@ -14,6 +14,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -141,9 +142,9 @@ func describedWrongly(t *testing.T, changes [2]string, column string, from int) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	if err := a.alter(changes, func() error {
-		return server.Run(t.Context(), conn, "CREATE_REPLICATION_SLOT "+w.props["slot.name"]+" LOGICAL pgoutput EXPORT_SNAPSHOT")
+		return postgres.Run(t.Context(), conn, "CREATE_REPLICATION_SLOT "+w.props["slot.name"]+" LOGICAL pgoutput EXPORT_SNAPSHOT")
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +164,7 @@ func describedWrongly(t *testing.T, changes [2]string, column string, from int) 
 	var wrong *table.InvalidRelationError
 	switch advice := server.StaleCatalogAdvice(w.props["slot.name"]); {
 	case err == nil: // the server has followed the change
-	case server.Code(err) == "XX000" && strings.Contains(err.Error(), advice):
+	case postgres.Code(err) == "XX000" && strings.Contains(err.Error(), advice):
 	case !errors.As(err, &wrong):
 		t.Errorf("the task ends with %v, after %d rows", err, len(lines))
 	case !strings.Contains(err.Error(), "public.t") || !strings.Contains(err.Error(), w.props["slot.name"]):

@@ -11,6 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // sqlSession is a connection that keeps its transaction open.
@@ -54,7 +55,7 @@ func (w *world) finding(text string) *preflight.Finding {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	findings, err := preflight.Check(context.Background(), conn, w.settings())
 	if err != nil {
 		w.t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 const (
@@ -51,14 +51,14 @@ func (t *task) checkSetup(ctx context.Context, conn *pgx.Conn) error {
 	if t.setup.skips--; t.setup.skips > 0 || began.Before(t.setup.notBefore) {
 		return nil
 	}
-	if err := server.Run(ctx, conn.PgConn(), "SET lock_timeout = '1s'"); err != nil {
+	if err := postgres.Run(ctx, conn.PgConn(), "SET lock_timeout = '1s'"); err != nil {
 		return err
 	}
 	findings, err := preflight.CheckRunning(ctx, conn, t.s)
-	if err := server.Run(ctx, conn.PgConn(), "RESET lock_timeout"); err != nil {
+	if err := postgres.Run(ctx, conn.PgConn(), "RESET lock_timeout"); err != nil {
 		return err
 	}
-	if server.Code(err) == lockNotAvailable { // a table is being rewritten; the slot must be watched meanwhile
+	if postgres.Code(err) == lockNotAvailable { // a table is being rewritten; the slot must be watched meanwhile
 		return nil
 	}
 	if err == nil {

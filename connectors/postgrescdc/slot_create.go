@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // warnRecreated is the kind of the warning that the slot has been recreated for recreationPatience.
@@ -62,7 +63,7 @@ func (t *task) tryCreateSlot(ctx context.Context, repl *pgconn.PgConn) (made ser
 		return server.CreatedSlot{}, "", err
 	}
 	// The oldest running transaction counts, too: it may end while the slot is being created.
-	before, err := server.Scalar(ctx, conn.PgConn(), "SELECT pg_catalog.txid_snapshot_xmin(pg_catalog.txid_current_snapshot()) & 4294967295")
+	before, err := postgres.Scalar(ctx, conn.PgConn(), "SELECT pg_catalog.txid_snapshot_xmin(pg_catalog.txid_current_snapshot()) & 4294967295")
 	if err != nil {
 		return server.CreatedSlot{}, "", fmt.Errorf("read oldest running transaction ID: %w", err)
 	}
@@ -101,7 +102,7 @@ func (t *task) alteredSince(ctx context.Context, xid string) (string, error) {
 	}
 	rows, err := conn.Query(ctx, alteredSQL, xid)
 	if err != nil {
-		return "", server.Wrap("check for altered tables", err)
+		return "", postgres.Wrap("check for altered tables", err)
 	}
 	var names []string
 	var schema, name string
@@ -115,5 +116,5 @@ func (t *task) alteredSince(ctx context.Context, xid string) (string, error) {
 		}
 		return nil
 	})
-	return strings.Join(names[:min(len(names), 10)], ", "), server.Wrap("check for altered tables", err)
+	return strings.Join(names[:min(len(names), 10)], ", "), postgres.Wrap("check for altered tables", err)
 }

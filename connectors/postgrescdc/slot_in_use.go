@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // slotCheckTimeout limits how long checkSlotInUse may delay the stream.
@@ -31,7 +32,7 @@ func (t *task) checkSlotInUse(ctx context.Context, conn *pgconn.PgConn, from lsn
 		t.warnings.Note("slot_not_verified", t.s.Slot.Name, "cannot verify the slot position again after streaming started; "+
 			"if another consumer has advanced the slot at that moment, changes are missing: "+err.Error())
 		return nil
-	case slot == nil || slot.PID != server.BackendPID(conn): // the slot of another server, or already released
+	case slot == nil || slot.PID != postgres.BackendPID(conn): // the slot of another server, or already released
 		return nil
 	}
 	return server.CheckSlotOffset(t.s, slot, from)
@@ -42,6 +43,6 @@ func (t *task) slotInUse(ctx context.Context) (*server.SlotState, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	return server.FindSlot(ctx, conn.PgConn(), t.s.Slot.Name)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // leftWorld returns a world with a committed offset and a slot that nobody reads.
@@ -76,8 +77,8 @@ func TestSlotThatIsBeingCreated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(conn.PgConn())
-	if err := server.Run(t.Context(), conn.PgConn(), "BEGIN; SELECT txid_current()"); err != nil {
+	defer postgres.CloseConn(conn.PgConn())
+	if err := postgres.Run(t.Context(), conn.PgConn(), "BEGIN; SELECT txid_current()"); err != nil {
 		t.Fatal(err)
 	}
 	made := make(chan error, 1)
@@ -85,7 +86,7 @@ func TestSlotThatIsBeingCreated(t *testing.T) {
 		repl, err := server.DialReplication(t.Context(), s)
 		if err == nil {
 			_, err = server.CreateSlot(t.Context(), s, repl, nil, s.Slot.Name, false)
-			server.CloseConn(repl)
+			postgres.CloseConn(repl)
 		}
 		made <- err
 	}()
@@ -93,16 +94,16 @@ func TestSlotThatIsBeingCreated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(look)
+	defer postgres.CloseConn(look)
 	w.eventually("the slot is being made", func() bool {
 		slot, err := server.FindSlot(t.Context(), look, s.Slot.Name)
 		return err == nil && slot != nil && slot.BeingCreated()
 	})
 	var busy *server.BusyError
-	if err := offset.CheckServer(t.Context(), s, look, &at); !errors.As(err, &busy) || !server.IsRetriable(err) {
+	if err := offset.CheckServer(t.Context(), s, look, &at); !errors.As(err, &busy) || !postgres.IsRetriable(err) {
 		t.Errorf("while it is being made: %v", err)
 	}
-	if err := server.Run(t.Context(), conn.PgConn(), "ROLLBACK"); err != nil {
+	if err := postgres.Run(t.Context(), conn.PgConn(), "ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-made; err != nil {

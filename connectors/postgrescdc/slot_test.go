@@ -9,6 +9,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -146,7 +147,7 @@ func debeziumOffset(r *connect.Record) connect.Value {
 	return connect.Clone(connect.Map(m))
 }
 
-func integer(s string) int64 { return server.Row{[]byte(s)}.Number(0) }
+func integer(s string) int64 { return postgres.Row{[]byte(s)}.Number(0) }
 
 // TestLostSlot makes the server remove the WAL that the slot needs.
 func TestLostSlot(t *testing.T) {

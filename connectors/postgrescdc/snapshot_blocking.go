@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/snapshot"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // blockingSnapshots connects Poll with the goroutine that reads blocking snapshots.
@@ -162,7 +163,7 @@ func (t *task) blockingFailed(r *snapshot.BlockingRun, err error) {
 		e.Notify(&e.Offset, event.SnapshotNotification(event.NotificationAborted))
 	}
 	repeatBegun(&e.Offset)
-	if server.IsRetriable(err) || snapshot.IsSuperseded(err) && !(snapshot.IsTableChange(err) && t.blocking.failures.persists(err)) {
+	if postgres.IsRetriable(err) || snapshot.IsSuperseded(err) && !(snapshot.IsTableChange(err) && t.blocking.failures.persists(err)) {
 		t.warnings.Set(snapshot.WarnInterrupted, "blocking", snapshot.InterruptedText(err))
 		t.blocking.retryAt = t.now().Add(chunkRetry)
 		return

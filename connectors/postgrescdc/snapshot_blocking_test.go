@@ -16,6 +16,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -197,9 +198,9 @@ func TestBlockingSnapshotWithConcurrentWrites(t *testing.T) {
 			t.Error(err)
 			return
 		}
-		defer server.CloseConn(conn.PgConn())
+		defer postgres.CloseConn(conn.PgConn())
 		for i := 0; ctx.Err() == nil; i++ {
-			if err := server.Run(ctx, conn.PgConn(), fmt.Sprintf("UPDATE a SET v = nextval('versions') WHERE id = %d", 1+i%20)); err != nil && ctx.Err() == nil {
+			if err := postgres.Run(ctx, conn.PgConn(), fmt.Sprintf("UPDATE a SET v = nextval('versions') WHERE id = %d", 1+i%20)); err != nil && ctx.Err() == nil {
 				t.Error(err)
 				return
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/snapshot"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // chunkRetry is the pause before a chunk that could not be read is retried.
@@ -159,8 +160,8 @@ func (t *task) usable(w *snapshot.Chunk) bool {
 func (t *task) chunkFailed(w *snapshot.Chunk, err error) {
 	e, first, pattern := t.emitter, w.Pending.Tables[0], w.Pending.UnresolvedPattern()
 	changed := snapshot.IsTableChange(err) || errors.Is(err, snapshot.ErrReplaced)
-	if server.IsRetriable(err) || changed && !t.chunkFailures.persists(err) {
-		t.warnings.Set(snapshot.WarnInterrupted, "incremental", "a chunk of an incremental snapshot cannot be read; retrying: "+server.RedactValues(err).Error())
+	if postgres.IsRetriable(err) || changed && !t.chunkFailures.persists(err) {
+		t.warnings.Set(snapshot.WarnInterrupted, "incremental", "a chunk of an incremental snapshot cannot be read; retrying: "+postgres.RedactValues(err).Error())
 		t.chunkPause = t.now().Add(chunkRetry)
 		return
 	}

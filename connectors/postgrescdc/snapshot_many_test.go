@@ -9,7 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -35,7 +35,7 @@ func TestMoreTablesThanLocks(t *testing.T) {
 	w.exec(fmt.Sprintf("CALL many(%d)", manyTables))
 	w.session().do(leaveLocks)
 	if err := w.srv.Exec(t.Context(), w.db, `DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT oid FROM pg_class WHERE relname LIKE 'a_table%' AND relkind = 'r'
-		LOOP EXECUTE 'LOCK TABLE ' || t || ' IN ACCESS SHARE MODE'; END LOOP; END $$`); server.Code(err) != server.OutOfMemory {
+		LOOP EXECUTE 'LOCK TABLE ' || t || ' IN ACCESS SHARE MODE'; END LOOP; END $$`); postgres.Code(err) != postgres.OutOfMemory {
 		t.Fatalf("all tables can be locked at once: %v", err)
 	}
 

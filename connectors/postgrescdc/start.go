@@ -20,6 +20,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/snapshot"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // startPoint is the offset at which a task starts, and the snapshot that it takes first.
@@ -226,7 +227,7 @@ func (t *task) snapshotFailed(ctx context.Context, err error) error {
 	}
 	notified := t.notifyAborted()
 	if t.retrySnapshotAt.IsZero() && snapshot.IsTableChange(err) && t.snapshotFailures.persists(err) ||
-		!server.IsRetriable(err) && !snapshot.IsSuperseded(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
+		!postgres.IsRetriable(err) && !snapshot.IsSuperseded(err) || t.catalogPauses.Exhausted(t.s.Runtime.MaxRetries) {
 		if notified {
 			return nil // the failure stays in the queue, and the next call returns it
 		}
@@ -283,11 +284,11 @@ func (t *task) resumeSnapshot(ctx context.Context) error {
 		err = t.startTracking(start)
 	}
 	if err == nil && start.offset.End < end {
-		server.CloseConn(repl)
+		postgres.CloseConn(repl)
 		return errEarlierOffset // pending acknowledgments would advance the new slot too far
 	}
 	if err != nil || start.exported == "" {
-		server.CloseConn(repl)
+		postgres.CloseConn(repl)
 	}
 	if err == nil {
 		t.launch(ctx, repl, start)
@@ -318,7 +319,7 @@ func (t *task) serverTime(ctx context.Context) (micros, txID int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	rows, err := server.RowsOf(ctx, conn.PgConn(), "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, txid_snapshot_xmax(txid_current_snapshot()) & 4294967295")
+	rows, err := postgres.RowsOf(ctx, conn.PgConn(), "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, txid_snapshot_xmax(txid_current_snapshot()) & 4294967295")
 	if err != nil {
 		return 0, 0, fmt.Errorf("read the server's time: %w", err)
 	}

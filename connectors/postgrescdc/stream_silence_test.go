@@ -13,12 +13,13 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // mutterer is a server whose stream sends nothing by itself.
 func mutterer(t *testing.T, script func(p *play), props map[string]string) *taskRun {
 	t.Helper()
-	w := newWorld(t, oneTable, map[string]string{"snapshot.mode": "no_data", settings.KeySilenceTimeout: "1000", "status.update.interval.ms": "100"})
+	w := newWorld(t, oneTable, map[string]string{"snapshot.mode": "no_data", postgres.KeySilenceTimeout: "1000", "status.update.interval.ms": "100"})
 	for k, v := range props {
 		w.props[k] = v
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -151,7 +152,7 @@ func TestRetriableErrors(t *testing.T) {
 		{"end of the stream", stream.ErrStreamEnded, true},
 		{"gap", server.Gap("x"), false},
 	} {
-		if got := server.IsRetriable(c.err); got != c.want {
+		if got := postgres.IsRetriable(c.err); got != c.want {
 			t.Errorf("%s: passes is %t", c.name, got)
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/stream"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // lsn is a position in the WAL.
@@ -147,7 +148,7 @@ func (t *task) Start(ctx context.Context, c connect.SourceTaskContext) error {
 		return err
 	}
 	if err := t.prepare(ctx, c, stored); err != nil {
-		if server.IsRetriable(err) {
+		if postgres.IsRetriable(err) {
 			return connect.Retriable(err)
 		}
 		return err
@@ -217,7 +218,7 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 	}
 	t.gap = nil
 	if err != nil || start.exported == "" {
-		server.CloseConn(repl)
+		postgres.CloseConn(repl)
 	}
 	if err != nil {
 		return err
@@ -392,7 +393,7 @@ func (t *task) Stop(ctx context.Context) error {
 	t.session.Close()
 	t.logAborted()
 	if t.catalog != nil {
-		server.CloseConn(t.catalog.PgConn())
+		postgres.CloseConn(t.catalog.PgConn())
 		t.catalog = nil
 	}
 	if t.emitter != nil {
@@ -413,6 +414,6 @@ func (t *task) dropOwnSlot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	return server.DropSlot(ctx, conn, t.s.Slot.Name)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/internal/format"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/test/differences"
 )
 
@@ -182,9 +183,9 @@ func (w *world) runFile(name, separator string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	for _, statement := range strings.Split(comments.ReplaceAllString(string(b), ""), separator) {
-		if err := server.Run(context.Background(), conn.PgConn(), statement); err != nil {
+		if err := postgres.Run(context.Background(), conn.PgConn(), statement); err != nil {
 			w.t.Fatalf("%s: %v", statement, err)
 		}
 	}

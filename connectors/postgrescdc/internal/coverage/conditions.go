@@ -10,8 +10,8 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // The kinds of conditions, which are those of the task's warnings.
@@ -62,14 +62,14 @@ func (v *Survey) Conditions(inserts uint32) []Condition {
 		out = append(out, Condition{
 			Kind: KindOperations, Subject: v.main.Name, What: "the publication does not publish " + missing.String() + ": ",
 			Why: "skipped.operations does not skip them, but they are never streamed for " + server.Listed(v.Names()),
-			SQL: "ALTER PUBLICATION " + settings.QuoteIdent(v.main.Name) + " SET (publish = '" + (v.main.Ops | missing).String() + "');",
+			SQL: "ALTER PUBLICATION " + postgres.QuoteIdent(v.main.Name) + " SET (publish = '" + (v.main.Ops | missing).String() + "');",
 		})
 	}
 	if v.s.Publication.ViaRoot && !v.main.ViaRoot && slices.ContainsFunc(v.Tables, func(t *Table) bool { return t.Leaf }) {
 		out = append(out, Condition{
 			Kind: KindNotViaRoot, Subject: v.main.Name, What: "publish.via.partition.root has no effect on the existing publication ",
 			Why: "each partition has its own topic. Set another publication.name, or change it for all its readers",
-			SQL: "ALTER PUBLICATION " + settings.QuoteIdent(v.main.Name) + " SET (publish_via_partition_root = true);",
+			SQL: "ALTER PUBLICATION " + postgres.QuoteIdent(v.main.Name) + " SET (publish_via_partition_root = true);",
 		})
 	}
 	for _, t := range v.Tables {
@@ -153,7 +153,7 @@ func unloggedCondition(t *Table, holders []*relation) Condition {
 	return c
 }
 
-func (v *Survey) withoutIdentity(name settings.TableName, holders []*relation, why string) Condition {
+func (v *Survey) withoutIdentity(name postgres.TableName, holders []*relation, why string) Condition {
 	c := Condition{Kind: KindNoIdentity, Subject: name.String(), What: "tables have no replica identity: ", Why: why}
 	var sql []string
 	for _, r := range holders {
@@ -176,7 +176,7 @@ func (r *relation) identitySQL() string {
 	case r.Immediate:
 		return alter + " REPLICA IDENTITY DEFAULT;"
 	case r.Candidate != "":
-		return alter + " REPLICA IDENTITY USING INDEX " + settings.QuoteIdent(r.Candidate) + ";"
+		return alter + " REPLICA IDENTITY USING INDEX " + postgres.QuoteIdent(r.Candidate) + ";"
 	case r.Generated: // FULL could make updates fail because of other publications
 		return alter + " ADD PRIMARY KEY (…), REPLICA IDENTITY DEFAULT;"
 	}
@@ -221,10 +221,10 @@ func (v *Survey) Unmatched() (out []Condition) {
 	for _, l := range []struct {
 		key      string
 		patterns pattern.List
-		name     func(n settings.TableName) string
+		name     func(n postgres.TableName) string
 	}{
-		{"schema.include.list", v.s.Filter.SchemaIn, func(n settings.TableName) string { return n.Schema }},
-		{"table.include.list", v.s.Filter.TableIn, settings.TableName.String},
+		{"schema.include.list", v.s.Filter.SchemaIn, func(n postgres.TableName) string { return n.Schema }},
+		{"table.include.list", v.s.Filter.TableIn, postgres.TableName.String},
 	} {
 		for _, re := range l.patterns {
 			matches := func(c *server.CapturedTable) bool { return c.Selected && re.MatchString(l.name(c.Name)) }
@@ -248,7 +248,7 @@ func (v *Survey) hint(re *pattern.Pattern, schemas bool) string {
 	for _, c := range v.catalog.All {
 		switch {
 		case schemas:
-			candidates = append(candidates, server.CapturedTable{Name: settings.TableName{Schema: c.Name.Schema}})
+			candidates = append(candidates, server.CapturedTable{Name: postgres.TableName{Schema: c.Name.Schema}})
 		case re.MatchString(c.Name.String()):
 			return c.Name.String() + " is a foreign table, or another filter leaves it out"
 		case re.MatchString(c.Name.Table):

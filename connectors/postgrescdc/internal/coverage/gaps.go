@@ -8,6 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Gap is why the topic of a table may have rows that the table does not. It is stored in the offset.
@@ -102,9 +103,9 @@ func (v *Survey) UnreadCondition(t *Table, d offset.Due, failure string) Conditi
 		c.Why = "a signal has stopped the snapshot. To start it again, send the signal " + signalText(offset.SignalExecute, t) +
 			`, with "type": "blocking" in its data if the table has no primary key; to do without, send ` + offset.SignalDismiss
 	case !t.Readable:
-		user := settings.QuoteIdent(v.s.Server.User)
+		user := postgres.QuoteIdent(v.s.Server.User)
 		c.Why = "the user " + v.s.Server.User + " may not read the table; the snapshot starts as soon as it may"
-		c.SQL = "GRANT USAGE ON SCHEMA " + settings.QuoteIdent(t.Name.Schema) + " TO " + user + ";\nGRANT SELECT ON " + t.Name.SQL() + " TO " + user + ";"
+		c.SQL = "GRANT USAGE ON SCHEMA " + postgres.QuoteIdent(t.Name.Schema) + " TO " + user + ";\nGRANT SELECT ON " + t.Name.SQL() + " TO " + user + ";"
 	case failure != "":
 		c.Why = "the snapshot has failed and is tried again: " + failure
 	default:

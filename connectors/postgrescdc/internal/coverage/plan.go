@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // The server refuses UPDATE and DELETE of a table without a replica identity while a publication has these operations of
@@ -148,7 +148,7 @@ func (v *Survey) options(ops server.Ops) string {
 	if v.major < 11 {
 		ops &^= server.Truncate
 	}
-	sql := "publish = " + settings.QuoteLiteral(ops.String())
+	sql := "publish = " + postgres.QuoteLiteral(ops.String())
 	if v.catalog.ViaRoot && v.major >= 13 {
 		sql += ", publish_via_partition_root = true"
 	}
@@ -170,7 +170,7 @@ func (r *relation) item() string {
 func alterSQL(publication, verb string, tables []*relation) []string {
 	var out []string
 	for some := range slices.Chunk(tables, TablesPerStatement) {
-		out = append(out, "ALTER PUBLICATION "+settings.QuoteIdent(publication)+" "+verb+" TABLE "+items(some)+";")
+		out = append(out, "ALTER PUBLICATION "+postgres.QuoteIdent(publication)+" "+verb+" TABLE "+items(some)+";")
 	}
 	return out
 }
@@ -185,7 +185,7 @@ func items(tables []*relation) string {
 
 // createSQL returns the statements that create a publication of some tables.
 func (v *Survey) createSQL(name string, ops server.Ops, tables []*relation) []string {
-	sql, n := "CREATE PUBLICATION "+settings.QuoteIdent(name), min(len(tables), TablesPerStatement)
+	sql, n := "CREATE PUBLICATION "+postgres.QuoteIdent(name), min(len(tables), TablesPerStatement)
 	if n > 0 {
 		sql += " FOR TABLE " + items(tables[:n])
 	} else if v.s.Publication.Autocreate == "all_tables" {

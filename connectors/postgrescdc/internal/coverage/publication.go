@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // publication is a publication with its contents.
@@ -43,10 +44,10 @@ func readPublication(ctx context.Context, conn *pgx.Conn, name string) (*publica
 		return nil, err
 	}
 	sql := entriesSQL
-	if server.Major(conn.PgConn()) >= 15 {
+	if postgres.Major(conn.PgConn()) >= 15 {
 		sql += schemaEntriesSQL
 	}
-	entries, err := server.Many[entry](ctx, conn, fmt.Sprintf(sql, found.OID))
+	entries, err := postgres.Many[entry](ctx, conn, fmt.Sprintf(sql, found.OID))
 	p := &publication{Publication: *found, tables: map[uint32]entry{}, schemas: map[uint32]entry{}}
 	for _, e := range entries {
 		if e.Schema {
@@ -55,7 +56,7 @@ func readPublication(ctx context.Context, conn *pgx.Conn, name string) (*publica
 			p.tables[e.Object] = e
 		}
 	}
-	return p, server.Wrap("look up tables of publication "+name, err)
+	return p, postgres.Wrap("look up tables of publication "+name, err)
 }
 
 // lists reports whether a publication, which may be nil, has a table by name.

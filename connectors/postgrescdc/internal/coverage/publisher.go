@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Publisher keeps the publications in line with the settings, as far as it is allowed to.
@@ -99,9 +100,9 @@ func (c *check) alter(ctx context.Context, limit, sql string) error {
 	if c.First {
 		limit = ""
 	}
-	if err := server.Run(ctx, c.conn.PgConn(), limit+sql); err != nil {
+	if err := postgres.Run(ctx, c.conn.PgConn(), limit+sql); err != nil {
 		advice := ""
-		if server.Code(err) == server.OutOfMemory {
+		if postgres.Code(err) == postgres.OutOfMemory {
 			advice = "; raise max_locks_per_transaction, or set publication.autocreate.mode=all_tables, which does not lock tables"
 		}
 		return fmt.Errorf("run %q: %w%s", server.ShortSQL(sql), err, advice)
@@ -148,7 +149,7 @@ func (c *check) extend(ctx context.Context) error {
 	var sql []string
 	generated := v.main.Generated || v.needsGenerated()
 	set := func(p *publication, options string) {
-		sql = append(sql, "ALTER PUBLICATION "+settings.QuoteIdent(p.Name)+" SET ("+options+");")
+		sql = append(sql, "ALTER PUBLICATION "+postgres.QuoteIdent(p.Name)+" SET ("+options+");")
 	}
 	if v.mainOps() != v.main.Ops || generated != v.main.Generated {
 		set(v.main, v.options(v.mainOps()))
@@ -180,7 +181,7 @@ func (c *check) setIdentities(ctx context.Context) error {
 		}
 		identity := rule.Identity
 		if identity == "INDEX" {
-			identity = "USING INDEX " + settings.QuoteIdent(rule.Index)
+			identity = "USING INDEX " + postgres.QuoteIdent(rule.Index)
 		}
 		limit := brieflySQL
 		if c.Start {
@@ -190,7 +191,7 @@ func (c *check) setIdentities(ctx context.Context) error {
 		switch {
 		case err == nil:
 			c.Log.Info("replica identity set", "table", t.Name.String(), "identity", rule.Identity)
-		case c.Start || server.IsRetriable(err):
+		case c.Start || postgres.IsRetriable(err):
 			return fmt.Errorf("set replica identity: %w", err)
 		default:
 			c.refusals[t.ID] = err.Error()
@@ -245,7 +246,7 @@ func (c *check) remove(ctx context.Context) error {
 	err := server.AsOnlyReader(ctx, c.Settings, c.conn, func() error {
 		return c.move(ctx, brieflySQL, moves[:min(len(moves), TablesPerStatement)])
 	})
-	if err != nil && !server.IsRetriable(err) {
+	if err != nil && !postgres.IsRetriable(err) {
 		c.Log.Debug("tables that are not captured stay in the publication until the next check", "error", err)
 		return nil
 	}
@@ -269,10 +270,10 @@ func (c *check) apply(ctx context.Context, moves []move) error {
 			if err == nil {
 				continue
 			}
-			if server.AlteredByOthers(err) || server.IsRetriable(err) && server.Code(err) != server.OutOfMemory || ctx.Err() != nil {
+			if server.AlteredByOthers(err) || postgres.IsRetriable(err) && postgres.Code(err) != postgres.OutOfMemory || ctx.Err() != nil {
 				return err
 			}
-			if c.refusals[m.table.ID] = err.Error(); server.Code(err) == lockTimeout {
+			if c.refusals[m.table.ID] = err.Error(); postgres.Code(err) == lockTimeout {
 				c.refusals[m.table.ID] = "another session holds a lock that altering the publication needs"
 				c.locked++
 			}
@@ -282,7 +283,7 @@ func (c *check) apply(ctx context.Context, moves []move) error {
 }
 
 // isGone reports whether a table was dropped or renamed since the survey.
-func isGone(err error) bool { return server.Code(err) == "42P01" || server.Code(err) == "3F000" }
+func isGone(err error) bool { return postgres.Code(err) == "42P01" || postgres.Code(err) == "3F000" }
 
 // move makes moves in one transaction.
 func (c *check) move(ctx context.Context, limit string, moves []move) error {
@@ -298,7 +299,7 @@ func (c *check) move(ctx context.Context, limit string, moves []move) error {
 		}
 		for i, names := range [][]string{added, dropped} {
 			if len(names) > 0 {
-				sql = append(sql, "ALTER PUBLICATION "+settings.QuoteIdent(p.Name)+[]string{" ADD", " DROP"}[i]+" TABLE "+strings.Join(names, ", ")+";")
+				sql = append(sql, "ALTER PUBLICATION "+postgres.QuoteIdent(p.Name)+[]string{" ADD", " DROP"}[i]+" TABLE "+strings.Join(names, ", ")+";")
 			}
 		}
 	}

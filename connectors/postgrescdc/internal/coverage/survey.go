@@ -12,6 +12,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Survey is the state of tables and publications at one moment. It is not modified once it has been returned.
@@ -105,10 +106,10 @@ func Take(ctx context.Context, s *settings.Settings, conn *pgx.Conn) (*Survey, e
 	v := &Survey{s: s, byID: map[uint32]*Table{}, relations: map[uint32]*relation{}}
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(pgx.Tx) error {
 		sql := momentSQL
-		if v.major = server.Major(conn.PgConn()); v.major >= 11 {
+		if v.major = postgres.Major(conn.PgConn()); v.major >= 11 {
 			sql += "; SET LOCAL jit = off" // compiling the queries would take longer than running them
 		}
-		rows, err := server.RowsOf(ctx, conn.PgConn(), sql)
+		rows, err := postgres.RowsOf(ctx, conn.PgConn(), sql)
 		if err != nil {
 			return err
 		}
@@ -119,7 +120,7 @@ func Take(ctx context.Context, s *settings.Settings, conn *pgx.Conn) (*Survey, e
 		}
 		return v.read(ctx, conn)
 	})
-	return v, server.Wrap("survey tables and publications", err)
+	return v, postgres.Wrap("survey tables and publications", err)
 }
 
 func (v *Survey) read(ctx context.Context, conn *pgx.Conn) (err error) {
@@ -165,7 +166,7 @@ func (v *Survey) readDetails(ctx context.Context, conn *pgx.Conn) error {
 	if v.major >= server.GeneratedSince {
 		generated = "EXISTS (SELECT FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attgenerated <> '' AND NOT a.attisdropped)"
 	}
-	found, err := server.Many[details](ctx, conn, fmt.Sprintf(detailsSQL, generated), ids)
+	found, err := postgres.Many[details](ctx, conn, fmt.Sprintf(detailsSQL, generated), ids)
 	if err != nil {
 		return err
 	}

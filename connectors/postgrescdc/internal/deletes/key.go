@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // ReadKey deserializes the key of a table's record. It is an error if the key would be serialized to
@@ -29,7 +29,7 @@ func ReadKey(keys connect.Converter, a *connect.Arena, plan *table.Plan, raw []b
 	if err == nil && !bytes.Equal(again, raw) {
 		err = errors.New("the current schema serializes it to different bytes")
 	}
-	return key, server.Wrap("write key", err)
+	return key, postgres.Wrap("write key", err)
 }
 
 // convert converts a value to the types of a schema: converters without schemas return only objects,

@@ -19,6 +19,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/internal/kafka"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Rows are keys of one table that no longer have a row.
@@ -206,7 +207,7 @@ func (f *Finder) plans(ctx context.Context) (map[string]*table.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	tables, err := server.CapturedTables(ctx, f.s, conn.PgConn())
 	if err != nil {
 		return nil, err

@@ -8,9 +8,9 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Decoder decodes messages of the output plugin and passes them to an emitter.
@@ -94,7 +94,7 @@ func (d *Decoder) begin(at lsn) {
 }
 
 func relationOf(m *pgoutput.Relation) table.Relation {
-	r := table.Relation{ID: m.ID, Name: settings.TableName{Schema: m.Namespace, Table: m.Name}, Identity: m.ReplicaIdentity, Columns: make([]table.RelationColumn, len(m.Columns))}
+	r := table.Relation{ID: m.ID, Name: postgres.TableName{Schema: m.Namespace, Table: m.Name}, Identity: m.ReplicaIdentity, Columns: make([]table.RelationColumn, len(m.Columns))}
 	for i, c := range m.Columns {
 		r.Columns[i] = table.RelationColumn{Name: c.Name, Type: c.TypeOID, TypMod: c.TypeModifier, Identity: c.Key}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // reselector completes rows with values that the server did not send: unchanged TOAST values and, if
@@ -170,9 +171,9 @@ func (e *Emitter) completeTable(ctx context.Context, t *table.Plan) error {
 	}
 	switch {
 	case err != nil && q.rules.Fail: // not wrapped, because a context error would count as an interruption
-		return fmt.Errorf("re-select columns of %s: %v", t.Name, server.RedactValues(err))
+		return fmt.Errorf("re-select columns of %s: %v", t.Name, postgres.RedactValues(err))
 	case err != nil:
-		e.Relations.Warnings.Add(warnReselect, t.Name, fmt.Sprintf("cannot re-select columns of %s; its records keep placeholders or nulls: %v", t.Name, server.RedactValues(err)), int64(lost))
+		e.Relations.Warnings.Add(warnReselect, t.Name, fmt.Sprintf("cannot re-select columns of %s; its records keep placeholders or nulls: %v", t.Name, postgres.RedactValues(err)), int64(lost))
 	case lost > 0 && q.rules.Fail:
 		return fmt.Errorf("re-select columns of %s: the row with key %s no longer exists; "+
 			"set reselect.error.handling.mode=warn to keep the values that the server sent", t.Name, first)

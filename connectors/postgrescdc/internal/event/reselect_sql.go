@@ -11,11 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // reselectQuery is one query for the incomplete rows of a table.
@@ -47,7 +46,7 @@ func (q *reselector) run(ctx context.Context, e *Emitter, t *table.Plan) error {
 			_, err := result.Close()
 			return err
 		})
-		if err == nil || !server.IsRetriable(err) || ctx.Err() != nil || !backoff.Wait(ctx, q.pauses.Next()) {
+		if err == nil || !postgres.IsRetriable(err) || ctx.Err() != nil || !backoff.Wait(ctx, q.pauses.Next()) {
 			return err
 		}
 	}
@@ -104,12 +103,12 @@ func appendElement(b *strings.Builder, s string) {
 func (o *reselectQuery) sql(e *Emitter) string {
 	var list, names, on, arrays []string
 	for _, c := range o.columns {
-		list = append(list, "t."+settings.QuoteIdent(o.t.Described[c].Name))
+		list = append(list, "t."+postgres.QuoteIdent(o.t.Described[c].Name))
 	}
 	for n, k := range o.t.ReselectKey {
-		key, column := "k.k"+strconv.Itoa(n), "t."+settings.QuoteIdent(o.t.Described[k].Name)
+		key, column := "k.k"+strconv.Itoa(n), "t."+postgres.QuoteIdent(o.t.Described[k].Name)
 		if typ := e.Relations.Planner.Types.Type(o.t.Described[k].Type); typ != nil {
-			key += "::" + settings.QuoteIdent(typ.Namespace) + "." + settings.QuoteIdent(typ.Name)
+			key += "::" + postgres.QuoteIdent(typ.Namespace) + "." + postgres.QuoteIdent(typ.Name)
 		} else {
 			column += "::text"
 		}
@@ -119,7 +118,7 @@ func (o *reselectQuery) sql(e *Emitter) string {
 	return fmt.Sprintf(`SELECT k.n, %s FROM unnest(%s) WITH ORDINALITY AS k(%s, n) JOIN %s AS t ON %s
  WHERE pg_catalog.to_regclass(%s)::pg_catalog.oid = %d AND (t.tableoid = %[7]d OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = %[7]d AND relkind = 'p'))`,
 		strings.Join(list, ", "), strings.Join(arrays, ", "), strings.Join(names, ", "), o.t.Relation.Name.SQL(), strings.Join(on, " AND "),
-		settings.QuoteLiteral(o.t.Relation.Name.SQL()), o.t.Relation.ID)
+		postgres.QuoteLiteral(o.t.Relation.Name.SQL()), o.t.Relation.ID)
 }
 
 // apply handles one row of the result: the number of its key and the values. If several rows have the

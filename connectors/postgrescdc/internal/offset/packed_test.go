@@ -11,7 +11,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connect/connecttest"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // TestPackedMembersAreNeverTruncated: a truncated member would lack tables, so one that is too long is
@@ -33,10 +33,10 @@ func TestPackedMembersAreNeverTruncated(t *testing.T) {
 func TestOldOffsetsWithManyTables(t *testing.T) {
 	t.Parallel()
 	old := &Snapshot{Tables: map[string]TableMark{"public.begun": {At: 10}}}
-	tables := []server.CapturedTable{{ID: 7, Name: settings.TableName{Schema: "public", Table: "begun"}}}
+	tables := []server.CapturedTable{{ID: 7, Name: postgres.TableName{Schema: "public", Table: "begun"}}}
 	for i := range 10000 {
 		name := fmt.Sprintf("table_%d", i)
-		tables = append(tables, server.CapturedTable{ID: uint32(16384 + 6*i), Name: settings.TableName{Schema: "public", Table: name}})
+		tables = append(tables, server.CapturedTable{ID: uint32(16384 + 6*i), Name: postgres.TableName{Schema: "public", Table: name}})
 		old.Tables["public."+name] = TableMark{At: 10, done: true}
 	}
 	p := Offset{End: 10, LSN: 10, Snapshot: old}

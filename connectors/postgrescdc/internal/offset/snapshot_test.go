@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 func TestResumeInterruptedSnapshot(t *testing.T) {
@@ -35,7 +35,7 @@ func TestResumeInterruptedSnapshot(t *testing.T) {
 			}
 			var interrupted []server.CapturedTable
 			for _, name := range c.interrupted {
-				interrupted = append(interrupted, server.CapturedTable{Name: settings.TableName{Schema: "s", Table: name}})
+				interrupted = append(interrupted, server.CapturedTable{Name: postgres.TableName{Schema: "s", Table: name}})
 			}
 			got := ""
 			if next := n.Resume(interrupted); next != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // checkNames finds tables and columns whose topic or field names collide.
@@ -76,7 +77,7 @@ func (p *inspection) checkGenerated() {
 			}
 			missing = append(missing, t.name().String()+"."+c.Name)
 			if c.Generated == "s" && p.server.Version >= 180000 {
-				sql = "ALTER PUBLICATION " + settings.QuoteIdent(p.s.Publication.Name) + " SET (publish_generated_columns = stored);"
+				sql = "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name) + " SET (publish_generated_columns = stored);"
 			}
 		}
 	})

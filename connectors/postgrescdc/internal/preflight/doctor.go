@@ -20,6 +20,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // closeTimeout bounds how long closing a connection may take.
@@ -56,7 +57,7 @@ func Probe(ctx context.Context, c connect.Config) connect.ConfigErrors {
 	}
 	defer closeConn()
 	p := &inspection{s: s}
-	if p.server, err = server.One[serverFacts](ctx, conn, serverSQL); err == nil {
+	if p.server, err = postgres.One[serverFacts](ctx, conn, serverSQL); err == nil {
 		p.slot, err = server.FindSlot(ctx, conn.PgConn(), s.Slot.Name)
 	}
 	if err != nil {
@@ -96,7 +97,7 @@ func (p *inspection) probe() connect.ConfigErrors {
 		errs = append(errs, hostError(s, validating+"Postgres server wal_level property must be 'logical' but is: '"+p.server.WALLevel+"'"))
 	}
 	if !p.server.Replication {
-		errs = append(errs, *settings.Invalid("database.user", s.Server.User, "the user lacks the REPLICATION attribute", "a superuser can run "+p.replicationSQL(settings.QuoteIdent(s.Server.User))))
+		errs = append(errs, *settings.Invalid("database.user", s.Server.User, "the user lacks the REPLICATION attribute", "a superuser can run "+p.replicationSQL(postgres.QuoteIdent(s.Server.User))))
 	}
 	if p.slot != nil {
 		if err := server.CheckSlotUsable(s, p.slot); err != nil {
@@ -110,7 +111,7 @@ func (p *inspection) probe() connect.ConfigErrors {
 // message of its own, it is the same.
 func connectText(s *settings.Settings, err error) string {
 	var pg *pgconn.PgError
-	var pooler *server.PoolerError
+	var pooler *postgres.PoolerError
 	switch {
 	case errors.As(err, &pooler):
 		return pooler.Error()
@@ -119,7 +120,7 @@ func connectText(s *settings.Settings, err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Sprintf("Connection to %s:%d refused. Check that the hostname and port are correct and that the postmaster is accepting TCP/IP connections.", s.Server.Host, s.Server.Port)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Sprintf("no answer from %s within %v", s.Address(), s.Server.ConnectTimeout)
+		return fmt.Sprintf("no answer from %s within %v", s.Server.Address(), s.Server.ConnectTimeout)
 	}
 	var lookup *net.DNSError
 	if errors.As(err, &lookup) {
@@ -149,18 +150,18 @@ func Doctor(ctx context.Context, props map[string]string, w io.Writer) (fatal bo
 	}
 	conn, closeConn, err := open(ctx, s)
 	if err != nil {
-		out.finding(Finding{What: "cannot connect to database " + s.Server.Database + " at " + s.Address() + " as " + s.Server.User, Why: connectText(s, err), Fatal: true})
-		return out.end(s.Address())
+		out.finding(Finding{What: "cannot connect to database " + s.Server.Database + " at " + s.Server.Address() + " as " + s.Server.User, Why: connectText(s, err), Fatal: true})
+		return out.end(s.Server.Address())
 	}
 	defer closeConn()
 	findings, err := Check(ctx, conn, s)
 	if err != nil {
-		return false, fmt.Errorf("check server %s: %w", s.Address(), err)
+		return false, fmt.Errorf("check server %s: %w", s.Server.Address(), err)
 	}
 	for _, f := range findings {
 		out.finding(f)
 	}
-	return out.end("PostgreSQL " + conn.PgConn().ParameterStatus("server_version") + " at " + s.Address() + ", database " + s.Server.Database + ", user " + s.Server.User)
+	return out.end("PostgreSQL " + conn.PgConn().ParameterStatus("server_version") + " at " + s.Server.Address() + ", database " + s.Server.Database + ", user " + s.Server.User)
 }
 
 // report writes and counts findings, and keeps the first write error.
@@ -196,5 +197,5 @@ func (r *report) finding(f Finding) {
 // end writes the last line: what was checked, and the number of errors and warnings.
 func (r *report) end(what string) (bool, error) {
 	r.printf("%s: errors: %d, warnings: %d\n", what, r.fatal, r.warning)
-	return r.fatal > 0, server.Wrap("write report", r.err)
+	return r.fatal > 0, postgres.Wrap("write report", r.err)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // serverFacts describes the server and the connector's user.
@@ -82,8 +83,8 @@ const blockerAge = 10
 func inspect(ctx context.Context, conn *pgx.Conn, s *settings.Settings) (*inspection, error) {
 	p := &inspection{s: s}
 	var err error
-	if p.server, err = server.One[serverFacts](ctx, conn, serverSQL); err != nil {
-		return nil, server.Wrap("inspect server", err)
+	if p.server, err = postgres.One[serverFacts](ctx, conn, serverSQL); err != nil {
+		return nil, postgres.Wrap("inspect server", err)
 	}
 	if p.server.Version < oldestServer {
 		return p, nil // the queries that follow need its catalogs
@@ -91,20 +92,20 @@ func inspect(ctx context.Context, conn *pgx.Conn, s *settings.Settings) (*inspec
 	if p.slot, err = server.FindSlot(ctx, conn.PgConn(), s.Slot.Name); err != nil {
 		return nil, err
 	}
-	if p.blockers, err = server.Many[blocker](ctx, conn, fmt.Sprintf(blockersSQL, blockerAge)); err != nil {
-		return nil, server.Wrap("list running transactions", err)
+	if p.blockers, err = postgres.Many[blocker](ctx, conn, fmt.Sprintf(blockersSQL, blockerAge)); err != nil {
+		return nil, postgres.Wrap("list running transactions", err)
 	}
 	if err := p.loadPublication(ctx, conn); err != nil {
-		return nil, server.Wrap("inspect publication", err)
+		return nil, postgres.Wrap("inspect publication", err)
 	}
 	if p.pooled(conn) {
 		p.findings = append(p.findings, Finding{Note: true, What: "there is a connection pooler between the connector and the server",
-			Why: "it must pass replication connections, and give each client a session of its own. If it does not, " + server.PoolerAdvice})
+			Why: "it must pass replication connections, and give each client a session of its own. If it does not, " + postgres.PoolerAdvice})
 	}
 	if err := p.loadTables(ctx, conn); err != nil {
-		return nil, server.Wrap("inspect tables", err)
+		return nil, postgres.Wrap("inspect tables", err)
 	}
-	return p, server.Wrap("inspect generated columns", p.loadGenerated(ctx, conn))
+	return p, postgres.Wrap("inspect generated columns", p.loadGenerated(ctx, conn))
 }
 
 // pooled reports whether another backend process answers than the one announced when connecting.
@@ -154,8 +155,8 @@ type columnFacts struct {
 	Generated  string // attgenerated, from version 12 on: s is stored, v virtual, "" neither
 }
 
-func (t *tableFacts) name() settings.TableName {
-	return settings.TableName{Schema: t.Schema, Table: t.Name}
+func (t *tableFacts) name() postgres.TableName {
+	return postgres.TableName{Schema: t.Schema, Table: t.Name}
 }
 
 // hidden names the table and the row security policies that hide rows of it.
@@ -221,12 +222,12 @@ func (p *inspection) loadTables(ctx context.Context, conn *pgx.Conn) error {
 	if p.server.Version >= 120000 {
 		root = "CASE WHEN c.relispartition THEN pg_catalog.pg_partition_root(c.oid)::oid ELSE 0::oid END"
 	}
-	name := settings.QuoteLiteral(p.s.Publication.Name)
+	name := postgres.QuoteLiteral(p.s.Publication.Name)
 	sql := fmt.Sprintf(catalogSQL, published+name, root)
 	if p.server.Version < 110000 {
 		sql = strings.ReplaceAll(sql, "indnkeyatts", "indnatts")
 	}
-	tables, err := server.Many[tableFacts](ctx, conn, sql)
+	tables, err := postgres.Many[tableFacts](ctx, conn, sql)
 	if err != nil {
 		return err
 	}
@@ -263,7 +264,7 @@ func (p *inspection) loadColumns(ctx context.Context, conn *pgx.Conn) error {
 		Readable   bool
 		Generated  string
 	}
-	columns, err := server.Many[row](ctx, conn, columnsSQL, list+"}")
+	columns, err := postgres.Many[row](ctx, conn, columnsSQL, list+"}")
 	for _, c := range columns {
 		t := byOID[c.OID]
 		t.Columns = append(t.Columns, columnFacts{c.Name, c.Type, c.Readable, c.Generated})

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // withoutGeneratedSQL lists, per table, the publications that publish its updates or deletes but lack some of
@@ -40,7 +40,7 @@ func (p *inspection) loadGenerated(ctx context.Context, conn *pgx.Conn) (err err
 		OID         uint32
 		Publication string
 	}
-	found, err := server.Many[row](ctx, conn, withoutGeneratedSQL)
+	found, err := postgres.Many[row](ctx, conn, withoutGeneratedSQL)
 	p.withoutGenerated = map[uint32][]string{}
 	for _, r := range found {
 		p.withoutGenerated[r.OID] = append(p.withoutGenerated[r.OID], r.Publication)
@@ -76,7 +76,7 @@ func (p *inspection) checkGeneratedIdentities() {
 }
 
 func generatedSQL(publication string) string {
-	return "ALTER PUBLICATION " + settings.QuoteIdent(publication) + " SET (" + server.PublishGeneratedOption + ");"
+	return "ALTER PUBLICATION " + postgres.QuoteIdent(publication) + " SET (" + server.PublishGeneratedOption + ");"
 }
 
 // fullIdentitySQL returns the SQL that sets REPLICA IDENTITY FULL without breaking the application's

@@ -11,6 +11,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // checkPlans finds columns and keys that records cannot represent exactly. It plans
@@ -66,7 +67,7 @@ func mergeWarning(all []table.Warning, c table.Warning) []table.Warning {
 func (p *inspection) planTable(ctx context.Context, conn *pgx.Conn, planner *table.Planner, t *tableFacts) (*table.Plan, error) {
 	known, err := table.Load(ctx, conn, t.OID)
 	if err != nil {
-		return nil, server.Wrap("look up table "+t.name().String(), err)
+		return nil, postgres.Wrap("look up table "+t.name().String(), err)
 	}
 	kind, identity := t.identity()
 	c := server.CapturedTable{ID: t.OID, Name: t.name(), Identity: map[string]byte{"FULL": 'f', "DEFAULT": 'd', "INDEX": 'i', "NOTHING": 'n'}[kind]}

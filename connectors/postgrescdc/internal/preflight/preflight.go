@@ -10,6 +10,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Finding is a problem of the server, or of the settings on this server, that keeps the connector
@@ -47,7 +48,7 @@ func Check(ctx context.Context, conn *pgx.Conn, s *settings.Settings) ([]Finding
 	}
 	p.checkSharing(readers)
 	if err := p.checkReplication(ctx, conn); err != nil {
-		return nil, server.Wrap("check replication connection", err)
+		return nil, postgres.Wrap("check replication connection", err)
 	}
 	if err := p.checkPlans(ctx, conn); err != nil {
 		return nil, err

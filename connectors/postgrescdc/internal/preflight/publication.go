@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // checkCaptured checks the number of captured tables, and the settings that name them.
@@ -76,10 +76,10 @@ func (p *inspection) checkPublication() {
 }
 
 func (p *inspection) checkMayCreate() {
-	user := settings.QuoteIdent(p.server.User)
+	user := postgres.QuoteIdent(p.server.User)
 	if !p.server.MayCreate {
 		p.fatal("the user "+p.server.User+" may not create publications", "publication.autocreate.mode is "+p.s.Publication.Autocreate+", and the publication "+p.s.Publication.Name+" does not exist",
-			"GRANT CREATE ON DATABASE "+settings.QuoteIdent(p.s.Server.Database)+" TO "+user+";")
+			"GRANT CREATE ON DATABASE "+postgres.QuoteIdent(p.s.Server.Database)+" TO "+user+";")
 	}
 	if p.s.Publication.Autocreate != "filtered" {
 		return

@@ -14,6 +14,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // oldestServer is the first version with the output plugin pgoutput.
@@ -40,11 +41,11 @@ func (p *inspection) checkServer() {
 	}
 	if need := p.connections(); f.ConnLimit >= 0 && f.ConnLimit < need && !f.Superuser {
 		p.fatal(fmt.Sprintf("the user %s is limited to %d connections", f.User, f.ConnLimit), fmt.Sprintf("the connector needs %d: one each for the stream, the catalog and monitoring the slot, and snapshot.max.threads to read tables", need),
-			fmt.Sprintf("ALTER ROLE %s CONNECTION LIMIT %d;", settings.QuoteIdent(f.User), need))
+			fmt.Sprintf("ALTER ROLE %s CONNECTION LIMIT %d;", postgres.QuoteIdent(f.User), need))
 	}
 	if status := p.s.Slot.StatusInterval.Milliseconds(); f.Timeout > 0 && status >= f.Timeout {
 		p.warn(fmt.Sprintf("wal_sender_timeout is %v, but status.update.interval.ms is %v", time.Duration(f.Timeout)*time.Millisecond, p.s.Slot.StatusInterval),
-			"the server may close the connection before it receives a status update", "ALTER ROLE "+settings.QuoteIdent(f.User)+" SET wal_sender_timeout = '"+fmt.Sprint(max(60000, 3*status))+"ms';")
+			"the server may close the connection before it receives a status update", "ALTER ROLE "+postgres.QuoteIdent(f.User)+" SET wal_sender_timeout = '"+fmt.Sprint(max(60000, 3*status))+"ms';")
 	}
 }
 
@@ -90,7 +91,7 @@ func listedNames(setting string) []string {
 func literals(names []string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
-		quoted[i] = settings.QuoteLiteral(name)
+		quoted[i] = postgres.QuoteLiteral(name)
 	}
 	return cmp.Or(strings.Join(quoted, ", "), "''")
 }
@@ -130,7 +131,7 @@ func (p *inspection) checkReplication(ctx context.Context, conn *pgx.Conn) error
 		p.fatal("cannot open a replication connection", connectText(p.s, err)+". SQL connections work: a pooler in between may not support replication, or pg_hba.conf may not allow it", "")
 		return nil
 	}
-	defer server.CloseConn(repl)
+	defer postgres.CloseConn(repl)
 	other, err := SameServer(ctx, conn.PgConn(), repl)
 	if other != nil {
 		p.findings = append(p.findings, *other)
@@ -141,7 +142,7 @@ func (p *inspection) checkReplication(ctx context.Context, conn *pgx.Conn) error
 // checkSlot checks the slot, or whether the server has room for it if it does not exist.
 func (p *inspection) checkSlot() {
 	name := p.s.Slot.Name
-	drop := "SELECT pg_drop_replication_slot(" + settings.QuoteLiteral(name) + ");"
+	drop := "SELECT pg_drop_replication_slot(" + postgres.QuoteLiteral(name) + ");"
 	switch {
 	case p.slot == nil && p.start != nil && !p.start.CreatesSlot:
 	case p.slot == nil:
@@ -227,7 +228,7 @@ func (p *inspection) checkBlockers() {
 
 func (p *inspection) checkPrivileges() {
 	f := &p.server
-	user := settings.QuoteIdent(f.User)
+	user := postgres.QuoteIdent(f.User)
 	if !f.Replication {
 		p.fatal("the user "+f.User+" lacks the REPLICATION attribute", "the connector cannot stream changes without it", p.replicationSQL(user))
 	}
@@ -242,7 +243,7 @@ func (p *inspection) checkPrivileges() {
 		}
 		if !t.MayUse && !slices.Contains(schemas, t.Schema) {
 			schemas = append(schemas, t.Schema)
-			grants = append(grants, "GRANT USAGE ON SCHEMA "+settings.QuoteIdent(t.Schema)+" TO "+user+";")
+			grants = append(grants, "GRANT USAGE ON SCHEMA "+postgres.QuoteIdent(t.Schema)+" TO "+user+";")
 		}
 		if !t.MayRead && slices.ContainsFunc(t.Columns, func(c columnFacts) bool { return !c.Readable && p.s.Filter.Column(t.Schema, t.Name, c.Name) }) {
 			tables = append(tables, t.name().String())

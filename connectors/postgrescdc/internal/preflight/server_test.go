@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -57,7 +58,7 @@ func TestSlotInUseIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names 'pub'"}}
 	if err := pglogrepl.StartReplication(t.Context(), conn, g.slot, 0, options); err != nil {
 		t.Fatal(err)
@@ -66,7 +67,7 @@ func TestSlotInUseIsFound(t *testing.T) {
 	if f == nil || f.Fatal || f.SQL != "" { // SQL could only harm the consumer
 		t.Fatalf("unexpected finding %+v", f)
 	}
-	server.CloseConn(conn)
+	postgres.CloseConn(conn)
 	testkit.Eventually(t, "the finding is gone", func() bool { return matching(check(t, s), "is in use") == nil })
 }
 
@@ -83,7 +84,7 @@ func TestTransactionsThatBlockSlotCreationAreFound(t *testing.T) {
 	}
 	conn := connectTo(t, srv.URL(g.db))
 	look := func() []Finding {
-		blockers, err := server.Many[blocker](t.Context(), conn, fmt.Sprintf(blockersSQL, 0))
+		blockers, err := postgres.Many[blocker](t.Context(), conn, fmt.Sprintf(blockersSQL, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +109,7 @@ func connectTo(t *testing.T, url string) *pgx.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { server.CloseConn(conn.PgConn()) })
+	t.Cleanup(func() { postgres.CloseConn(conn.PgConn()) })
 	return conn
 }
 
@@ -132,7 +133,7 @@ func TestUnconfiguredServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(sender)
+	defer postgres.CloseConn(sender)
 	findings := check(t, g.settings(t, "publication.autocreate.mode", "no_tables", "database.user", "superuser"))
 	wanted := []string{"all 1 replication slots are in use", "all 1 replication connections are in use"}
 	if srv.Major(t) < 19 { // later ones decode with wal_level=replica too
@@ -201,7 +202,7 @@ func TestPoolerIsFound(t *testing.T) {
 	if findings := check(t, direct); matching(findings, "pooler") != nil || matching(findings, "a replication connection") != nil {
 		t.Errorf("a direct connection is reported as a pooler: %+v", findings)
 	}
-	host, port, err := net.SplitHostPort(startPooler(t, direct.Address()))
+	host, port, err := net.SplitHostPort(startPooler(t, direct.Server.Address()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +211,7 @@ func TestPoolerIsFound(t *testing.T) {
 		t.Errorf("unexpected finding %+v", f)
 	}
 	f := matching(findings, "cannot open a replication connection")
-	if f == nil || !f.Fatal || !strings.HasPrefix(f.Why, "FATAL: unsupported startup parameter: replication; "+server.PoolerAdvice) {
+	if f == nil || !f.Fatal || !strings.HasPrefix(f.Why, "FATAL: unsupported startup parameter: replication; "+postgres.PoolerAdvice) {
 		t.Errorf("unexpected finding %+v", f)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -30,9 +30,9 @@ func TestSessionsIgnoreRoleSettings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := server.Scalar(t.Context(), conn.PgConn(), `SELECT concat_ws(' ', current_setting('row_security'), current_setting('statement_timeout'),
+		got, err := postgres.Scalar(t.Context(), conn.PgConn(), `SELECT concat_ws(' ', current_setting('row_security'), current_setting('statement_timeout'),
  current_setting('idle_in_transaction_session_timeout'), current_setting('search_path'), current_setting('application_name'))`)
-		server.CloseConn(conn.PgConn())
+		postgres.CloseConn(conn.PgConn())
 		if want += " connectd srv " + string(role); err != nil || got != want {
 			t.Errorf("%s: %q, %v, want %q", role, got, err, want)
 		}
@@ -56,9 +56,9 @@ func TestRowSecurityFailsTheSnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.CloseConn(conn.PgConn())
-	table := settings.TableName{Schema: "public", Table: "a"}
-	err = server.ExplainRowSecurity(t.Context(), s, table, server.Run(t.Context(), conn.PgConn(), "SELECT * FROM a"))
+	defer postgres.CloseConn(conn.PgConn())
+	table := postgres.TableName{Schema: "public", Table: "a"}
+	err = server.ExplainRowSecurity(t.Context(), s, table, postgres.Run(t.Context(), conn.PgConn(), "SELECT * FROM a"))
 	want := fmt.Sprintf(`(policies that hide rows: odd). To let the user %[1]s read all rows, run ALTER ROLE "%[1]s" BYPASSRLS;`, g.role)
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("the error is %v, want %s", err, want)

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // checkSignals checks the channels of signals.
@@ -29,7 +29,7 @@ func (p *inspection) checkSignalTable() {
 	i := slices.IndexFunc(p.tables, func(t *tableFacts) bool { return p.s.Filter.Signals(t.Schema, t.Name) })
 	if i < 0 {
 		schema, table, _ := strings.Cut(name, ".")
-		p.alert(warnSignals, "the signal table "+name+" does not exist", "no signals can be received", "CREATE TABLE "+settings.TableName{Schema: schema, Table: table}.SQL()+" (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));")
+		p.alert(warnSignals, "the signal table "+name+" does not exist", "no signals can be received", "CREATE TABLE "+postgres.TableName{Schema: schema, Table: table}.SQL()+" (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));")
 		return
 	}
 	columns := p.tables[i].columnNames()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Start describes the start of a task, so that CheckStart checks only what this start needs.
@@ -53,7 +54,7 @@ func (e *StartError) Retriable() bool {
 func CheckStart(ctx context.Context, conn *pgx.Conn, s *settings.Settings, start Start) (findings []Finding, limit int, err error) {
 	p, err := inspect(ctx, conn, s)
 	if err != nil {
-		return nil, -1, server.Wrap("check server", err)
+		return nil, -1, postgres.Wrap("check server", err)
 	}
 	p.start = &start
 	p.check()
@@ -99,13 +100,13 @@ func (p *inspection) resumes() bool { return p.start != nil && p.start.Again }
 // SameServer returns a finding if SQL and replication connections reach different servers. It returns
 // nil if the user may not query the system identifier.
 func SameServer(ctx context.Context, conn, repl *pgconn.PgConn) (*Finding, error) {
-	here, err := server.Scalar(ctx, conn, "SELECT system_identifier FROM pg_catalog.pg_control_system()")
+	here, err := postgres.Scalar(ctx, conn, "SELECT system_identifier FROM pg_catalog.pg_control_system()")
 	var denied *pgconn.PgError
 	if errors.As(err, &denied) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, server.Wrap("read system identifier", err)
+		return nil, postgres.Wrap("read system identifier", err)
 	}
 	there, err := server.Identify(ctx, repl)
 	if err != nil || there.System == here {

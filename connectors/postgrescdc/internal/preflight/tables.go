@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // identity returns the replica identity of a table, after the connector has applied
@@ -57,7 +57,7 @@ func (p *inspection) identitySQL(t *tableFacts) string {
 	case len(t.Primary) > 0 && !t.Deferrable:
 		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY DEFAULT;"
 	case t.Candidate != "":
-		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY USING INDEX " + settings.QuoteIdent(t.Candidate) + ";"
+		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY USING INDEX " + postgres.QuoteIdent(t.Candidate) + ";"
 	}
 	return p.fullIdentitySQL(t)
 }
@@ -74,7 +74,7 @@ func (p *inspection) checkColumnList(t *tableFacts) {
 	}
 	what := "the column list of " + t.name().String() + " in the publication " + p.s.Publication.Name
 	why := "every UPDATE and DELETE of the table fails in the application: column list used by the publication does not cover the replica identity"
-	publication := "ALTER PUBLICATION " + settings.QuoteIdent(p.s.Publication.Name)
+	publication := "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name)
 	if kind != "FULL" {
 		p.warn(what+" lacks columns of the replica identity: "+server.Listed(lacks), why, p.publishSQL(t, lacks))
 		return
@@ -91,9 +91,9 @@ func (p *inspection) checkColumnList(t *tableFacts) {
 func (p *inspection) publishSQL(t *tableFacts, columns []string) string {
 	list := append(slices.Clone(t.ColumnList), columns...)
 	for i := range list {
-		list[i] = settings.QuoteIdent(list[i])
+		list[i] = postgres.QuoteIdent(list[i])
 	}
-	publication := "ALTER PUBLICATION " + settings.QuoteIdent(p.s.Publication.Name)
+	publication := "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name)
 	return publication + " DROP TABLE " + t.name().SQL() + ";\n" + publication + " ADD TABLE " + t.name().SQL() + " (" + strings.Join(list, ", ") + ");"
 }
 

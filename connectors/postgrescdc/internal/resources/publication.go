@@ -14,12 +14,13 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 func dropPublicationsSQL(names ...string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
-		quoted[i] = settings.QuoteIdent(name)
+		quoted[i] = postgres.QuoteIdent(name)
 	}
 	return "DROP PUBLICATION IF EXISTS " + strings.Join(quoted, ", ")
 }
@@ -32,16 +33,16 @@ const readersSQL = `SELECT slot_name FROM pg_catalog.pg_replication_slots WHERE 
 
 // inspectPublications also returns the names of the publications that a connector has created.
 func inspectPublications(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, known []connect.Resource) (state connect.ResourceState, names []string, err error) {
-	quote := settings.QuoteLiteral
-	rows, err := server.RowsOf(ctx, conn, fmt.Sprintf(createdSQL, quote(s.Publication.Name), quote(s.Publication.Inserts), quote(server.CreatedComment)))
+	quote := postgres.QuoteLiteral
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf(createdSQL, quote(s.Publication.Name), quote(s.Publication.Inserts), quote(server.CreatedComment)))
 	if err != nil || len(rows) == 0 {
-		return state, nil, server.Wrap("look up publications", err)
+		return state, nil, postgres.Wrap("look up publications", err)
 	}
 	for _, r := range rows {
 		names = append(names, r.Text(0))
 	}
-	if rows, err = server.RowsOf(ctx, conn, readersSQL); err != nil {
-		return state, nil, server.Wrap("look up replication slots", err)
+	if rows, err = postgres.RowsOf(ctx, conn, readersSQL); err != nil {
+		return state, nil, postgres.Wrap("look up replication slots", err)
 	}
 	var strangers []string
 	for _, r := range rows {
@@ -68,5 +69,5 @@ func dropPublications(ctx context.Context, s *settings.Settings, conn *pgconn.Pg
 	case state.Needed != "":
 		return errors.New(state.Needed)
 	}
-	return server.Run(ctx, conn, dropPublicationsSQL(names...))
+	return postgres.Run(ctx, conn, dropPublicationsSQL(names...))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // The kinds of resources.
@@ -81,7 +82,7 @@ func connected(ctx context.Context, c connect.Config, do func(*settings.Settings
 	if err != nil {
 		return err
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	return do(s, conn.PgConn())
 }
 
@@ -89,11 +90,11 @@ func connected(ctx context.Context, c connect.Config, do func(*settings.Settings
 // identifier of their primary, but slots of their own.
 func identify(ctx context.Context, c connect.Config, _ connect.Resource) (id string, err error) {
 	err = connected(ctx, c, func(_ *settings.Settings, conn *pgconn.PgConn) error {
-		if id, err = server.Scalar(ctx, conn, "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"); err != nil {
+		if id, err = postgres.Scalar(ctx, conn, "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"); err != nil {
 			return err
 		}
-		system, err := server.Scalar(ctx, conn, "SELECT system_identifier FROM pg_catalog.pg_control_system()")
-		if server.Code(err) != "" {
+		system, err := postgres.Scalar(ctx, conn, "SELECT system_identifier FROM pg_catalog.pg_control_system()")
+		if postgres.Code(err) != "" {
 			return nil // some services do not allow it; the start time has microseconds
 		}
 		id += " " + system

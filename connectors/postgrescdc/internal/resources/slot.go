@@ -13,6 +13,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // The server releases a slot a moment after its client has disconnected. A slot is checked this often, with these pauses,
@@ -47,17 +48,17 @@ func inspectSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn)
 	if slot.Active {
 		state.User = slot.User()
 	}
-	state.Size, err = server.Scalar(ctx, conn, fmt.Sprintf("SELECT pg_catalog.pg_size_pretty(%d::bigint)", slot.Retained()))
+	state.Size, err = postgres.Scalar(ctx, conn, fmt.Sprintf("SELECT pg_catalog.pg_size_pretty(%d::bigint)", slot.Retained()))
 	return state, err
 }
 
 func dropSlotSQL(name string) string {
-	return "SELECT pg_drop_replication_slot(" + settings.QuoteLiteral(name) + ")"
+	return "SELECT pg_drop_replication_slot(" + postgres.QuoteLiteral(name) + ")"
 }
 
 // dropSlot relies on the server, which refuses to drop a slot in use.
 func dropSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn) error {
-	if err := server.Run(ctx, conn, dropSlotSQL(s.Slot.Name)); server.Code(err) != undefinedObject {
+	if err := postgres.Run(ctx, conn, dropSlotSQL(s.Slot.Name)); postgres.Code(err) != undefinedObject {
 		return err
 	}
 	return nil

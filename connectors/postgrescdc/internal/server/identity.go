@@ -4,13 +4,14 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Identity identifies the server at the other end of a replication connection.
@@ -27,7 +28,7 @@ type Identity struct {
 // Identify checks for recovery before it reads the timeline: a server that has left recovery stays
 // on that timeline.
 func Identify(ctx context.Context, conn *pgconn.PgConn) (Identity, error) {
-	standby, err := Scalar(ctx, conn, "SELECT pg_catalog.pg_is_in_recovery()")
+	standby, err := postgres.Scalar(ctx, conn, "SELECT pg_catalog.pg_is_in_recovery()")
 	if err != nil {
 		return Identity{}, fmt.Errorf("identify server: %w", err)
 	}
@@ -53,8 +54,11 @@ type StandbyLagError struct{ Reason string }
 
 func (e *StandbyLagError) Error() string { return e.Reason }
 
+// Retriable is true.
+func (*StandbyLagError) Retriable() bool { return true }
+
 // ErrPromoted ends a session that began on a standby; the next session reads the new timeline.
-var ErrPromoted = errors.New("the server was promoted and is no longer a standby")
+const ErrPromoted = postgres.Temporary("the server was promoted and is no longer a standby")
 
 // BranchPoint returns the LSN at which the server left a timeline, according to a timeline history
 // file.

@@ -2,7 +2,9 @@
 
 package server
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestBranchPoint(t *testing.T) {
 	t.Parallel()

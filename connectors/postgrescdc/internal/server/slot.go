@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -16,6 +18,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // SlotState is a row of pg_replication_slots. Columns that the server's version does not have are
@@ -65,23 +68,15 @@ func (l *slotLSN) UnmarshalJSON(b []byte) error {
 
 // FindSlot returns nil if the slot does not exist.
 func FindSlot(ctx context.Context, conn *pgconn.PgConn, name string) (*SlotState, error) {
-	rows, err := RowsOf(ctx, conn, slotSQL+settings.QuoteLiteral(name))
+	rows, err := postgres.RowsOf(ctx, conn, slotSQL+postgres.QuoteLiteral(name))
 	if err != nil || len(rows) == 0 {
-		return nil, Wrap("look up replication slot", err)
+		return nil, postgres.Wrap("look up replication slot", err)
 	}
 	s := &SlotState{}
 	if err := json.Unmarshal(rows[0][0], s); err != nil {
 		return nil, fmt.Errorf("look up replication slot: %w", err)
 	}
-	return s, Wrap("look up replication slot", s.fill(rows[0]))
-}
-
-// Wrap prefixes err with what failed; it returns nil if err is nil.
-func Wrap(what string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", what, err)
+	return s, postgres.Wrap("look up replication slot", s.fill(rows[0]))
 }
 
 // gapError reports that the server no longer has all changes after the stored offset. Under
@@ -148,7 +143,7 @@ type CreatedSlot struct {
 // imported until the connection is used again. The server waits for all running transactions,
 // however long they take; a warning names the oldest meanwhile.
 func CreateSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, warnings *connect.Warnings, name string, temporary bool) (CreatedSlot, error) {
-	if err := Run(ctx, conn, "SET statement_timeout = 0"); err != nil {
+	if err := postgres.Run(ctx, conn, "SET statement_timeout = 0"); err != nil {
 		return CreatedSlot{}, fmt.Errorf("create replication slot: %w", err)
 	}
 	failover, err := wantsFailover(ctx, s, conn)
@@ -176,7 +171,7 @@ func CreateSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, 
 
 // CreateStatement returns the replication command that creates a slot.
 func CreateStatement(name string, temporary, failover bool) string {
-	sql := "CREATE_REPLICATION_SLOT " + settings.QuoteIdent(name)
+	sql := "CREATE_REPLICATION_SLOT " + postgres.QuoteIdent(name)
 	if temporary {
 		sql += " TEMPORARY"
 	}
@@ -222,46 +217,139 @@ func blockers(ctx context.Context, s *settings.Settings) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer CloseConn(conn.PgConn())
-	return Scalar(ctx, conn.PgConn(), `SELECT coalesce(string_agg(format('pid %s since %s (%s): %s', pid, date_trunc('second', xact_start), state, who), '; '), CASE WHEN pg_catalog.pg_is_in_recovery() THEN 'transactions of the primary, which logs them periodically; run SELECT pg_log_standby_snapshot() there to log them now' ELSE 'none visible' END)
+	defer postgres.CloseConn(conn.PgConn())
+	return postgres.Scalar(ctx, conn.PgConn(), `SELECT coalesce(string_agg(format('pid %s since %s (%s): %s', pid, date_trunc('second', xact_start), state, who), '; '), CASE WHEN pg_catalog.pg_is_in_recovery() THEN 'transactions of the primary, which logs them periodically; run SELECT pg_log_standby_snapshot() there to log them now' ELSE 'none visible' END)
  FROM (SELECT pid::text, xact_start, state, format('user %s, application %L', usename, application_name) AS who FROM pg_catalog.pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
  UNION ALL SELECT 'none', prepared, 'prepared', format('%L in database %s, which its transaction manager has to end', gid, database) FROM pg_catalog.pg_prepared_xacts
  ORDER BY xact_start LIMIT 5) a`)
 }
 
-// DialReplication opens a replication connection, which also accepts SQL.
-func DialReplication(ctx context.Context, s *settings.Settings) (*pgconn.PgConn, error) {
-	config, err := ReplicationConfig(s)
-	if err != nil {
-		return nil, err
-	}
-	return ConnectReplication(ctx, &config.Config)
-}
-
-// ConnectReplication is DialReplication with a configuration from ReplicationConfig.
-func ConnectReplication(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
-	conn, err := pgconn.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, fmt.Errorf("connect for replication: %w", explainPooler(err))
-	}
-	if err := applyOptions(ctx, conn, config); err != nil {
-		CloseConn(conn)
-		return nil, err
-	}
-	return conn, nil
-}
-
-// CloseTimeout limits how long closing a connection may take.
-const CloseTimeout = 2 * time.Second
-
-// CloseConn closes a connection within CloseTimeout.
-func CloseConn(conn *pgconn.PgConn) {
-	ctx, cancel := context.WithTimeout(context.Background(), CloseTimeout)
-	_ = conn.Close(ctx)
-	cancel()
-}
-
 // DropSlot drops a slot, and waits until it is inactive.
 func DropSlot(ctx context.Context, conn *pgconn.PgConn, name string) error {
-	return Wrap("drop replication slot "+settings.QuoteIdent(name), Run(ctx, conn, "DROP_REPLICATION_SLOT "+settings.QuoteIdent(name)+" WAIT"))
+	return postgres.Wrap("drop replication slot "+postgres.QuoteIdent(name), postgres.Run(ctx, conn, "DROP_REPLICATION_SLOT "+postgres.QuoteIdent(name)+" WAIT"))
+}
+
+type lsn = pglogrepl.LSN
+
+// duplicateObject is the SQLSTATE for an object that already exists.
+const duplicateObject = "42710"
+
+// Values of invalidation_reason.
+const (
+	LostWALRemoved  = "wal_removed"
+	LostRowsRemoved = "rows_removed"
+	LostWALLevel    = "wal_level_insufficient"
+	LostIdleTimeout = "idle_timeout"
+)
+
+// Lost reports whether the server has invalidated the slot. Nothing can be read from it any more.
+func (s *SlotState) Lost() bool {
+	return s.Status == SlotLost || s.Invalidation != "" || s.Conflicting
+}
+
+// WALStatus returns wal_status, but SlotLost for every invalidated slot and SlotMissing for nil.
+func (s *SlotState) WALStatus() string {
+	switch {
+	case s == nil:
+		return SlotMissing
+	case s.Lost():
+		return SlotLost
+	}
+	return s.Status
+}
+
+// State returns the columns of pg_replication_slots that describe a lost slot.
+func (s *SlotState) State() string {
+	why := s.Invalidation
+	if why == "" && s.Conflicting {
+		why = "conflicting"
+	}
+	return strings.TrimSpace(s.Status + " " + why)
+}
+
+// Reason explains why the slot is lost. Versions before 17 do not report it: a conflict on a
+// standby has one of two causes, everything else is max_slot_wal_keep_size.
+func (s *SlotState) Reason() string {
+	switch s.Invalidation {
+	case LostWALRemoved:
+		return "the server has removed WAL that the slot needs; see max_slot_wal_keep_size"
+	case LostRowsRemoved:
+		return "the primary has vacuumed catalog rows that the slot of this standby needs; set hot_standby_feedback=on on the standby and let it stream from a physical slot of the primary"
+	case LostWALLevel:
+		return "wal_level of the primary was temporarily below logical; from PostgreSQL 19 on that is also so when a primary with wal_level=replica drops its last logical slot"
+	case LostIdleTimeout:
+		return "it was inactive for longer than idle_replication_slot_timeout; set that to more than the longest downtime of the connector, or to 0 to disable it"
+	case "":
+		if s.Conflicting {
+			return "it conflicts with recovery on this standby: the primary has vacuumed catalog rows that the slot needs (see hot_standby_feedback), or its wal_level was temporarily below logical"
+		}
+		return "the server has removed WAL that the slot needs; see max_slot_wal_keep_size"
+	}
+	return "invalidation_reason is " + s.Invalidation
+}
+
+// BeingCreated reports whether the server is still looking for the consistent point of the slot. If
+// the connection that creates the slot has been killed, the server only notices when it has found
+// that point, and then drops the slot.
+func (s *SlotState) BeingCreated() bool {
+	return s.Type == "logical" && s.Active && s.Confirmed == 0 && !s.Lost()
+}
+
+// createdPollInterval is how often AwaitSlot checks the slot.
+const createdPollInterval = 200 * time.Millisecond
+
+// AwaitSlot is FindSlot, but waits while another connection creates the slot. That costs no time: a
+// new slot would wait for the same transactions.
+func AwaitSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, warnings *connect.Warnings) (*SlotState, error) {
+	defer warnings.Clear(WarnCreation, s.Slot.Name)
+	for {
+		slot, err := FindSlot(ctx, conn, s.Slot.Name)
+		if err != nil || slot == nil || !slot.BeingCreated() {
+			return slot, err
+		}
+		warnings.Set(WarnCreation, s.Slot.Name, "another connection is still creating the replication slot; waiting for it: "+holder(s, slot))
+		if !backoff.Wait(ctx, createdPollInterval) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// ErrSlotBeingCreated reports that another connection is creating the slot. It is retriable: the
+// slot will either be ready or be dropped.
+const ErrSlotBeingCreated = postgres.Temporary("another connection is still creating the replication slot")
+
+// maxName is how long names can be.
+const maxName = 63
+
+// TemporarySlotName is the name of the temporary slot that exports a snapshot while the slot exists.
+func TemporarySlotName(slot string) string {
+	suffix := fmt.Sprintf("_snapshot_%x", time.Now().UnixNano()&0xffffff)
+	return slot[:min(len(slot), maxName-len(suffix))] + suffix
+}
+
+// StaleCatalogAdvice describes how to recover from a slot that decodes with a stale catalog.
+func StaleCatalogAdvice(slot string) string {
+	return fmt.Sprintf("PostgreSQL decoded the WAL with a stale catalog, which can happen if the slot was created while tables were being altered; the slot does not recover. No change after this position was written. "+
+		"To continue, stop the connector, drop the replication slot %q and take a new snapshot: set slot.lost.policy=%s, or delete the connector's offsets", slot, settings.PolicyResnapshot)
+}
+
+// staleCatalogErrors are the beginnings of server errors that report inconsistent catalogs.
+var staleCatalogErrors = []string{
+	"invalid attribute number", "pg_attribute catalog is missing", "cache lookup failed for", "could not find pg_class entry",
+	"could not open relation with OID", "could not map filenumber", "could not map filenode",
+	"invalid attalign value", "invalid typalign value", // versions 18 and 19
+}
+
+// ExplainStaleCatalog adds StaleCatalogAdvice to errors that staleCatalogErrors lists.
+func ExplainStaleCatalog(err error, slot string) error {
+	var answer *pgconn.PgError
+	if !errors.As(err, &answer) || !slices.ContainsFunc(staleCatalogErrors, func(m string) bool { return strings.HasPrefix(answer.Message, m) }) {
+		return err
+	}
+	return fmt.Errorf("%w. %s", err, StaleCatalogAdvice(slot))
+}
+
+// PublicationGap returns the gap of a publication that did not exist when changes were written.
+func PublicationGap(publication string) error {
+	return Gap("check publication: %q did not exist when the next changes were written", publication)
 }

@@ -6,16 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/fnv"
+	"log/slog"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
-
-// ObjectInUse is the SQLSTATE for a slot that another connection uses.
-const ObjectInUse = "55006"
 
 // BusyError reports which other connection uses the slot.
 type BusyError struct {
@@ -31,7 +31,7 @@ func (e *BusyError) Unwrap() error { return e.Err }
 // after the rejected command.
 func ExplainBusy(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, err error) error {
 	var pg *pgconn.PgError
-	if !errors.As(err, &pg) || pg.Code != ObjectInUse {
+	if !errors.As(err, &pg) || pg.Code != postgres.ObjectInUse {
 		return err
 	}
 	if failed := AwaitReady(ctx, conn); failed != nil {
@@ -61,7 +61,7 @@ func AwaitReady(ctx context.Context, conn *pgconn.PgConn) error {
 func (s *SlotState) User() string {
 	text := fmt.Sprintf("process %d", s.PID)
 	if s.Application != "" {
-		text += ", application " + settings.QuoteLiteral(s.Application)
+		text += ", application " + postgres.QuoteLiteral(s.Application)
 	}
 	if s.Client != "" {
 		text += ", from " + s.Client
@@ -87,7 +87,7 @@ const slotSQL = `SELECT to_json(s), CASE WHEN pg_catalog.pg_is_in_recovery() THE
  FROM pg_catalog.pg_replication_slots s LEFT JOIN pg_catalog.pg_stat_activity a ON a.pid = s.active_pid WHERE s.slot_name = `
 
 // fill sets the fields that come from the further columns of slotSQL.
-func (s *SlotState) fill(r Row) error {
+func (s *SlotState) fill(r postgres.Row) error {
 	if r[1] != nil {
 		var end lsn
 		if err := end.Scan(r.Text(1)); err != nil {
@@ -95,10 +95,10 @@ func (s *SlotState) fill(r Row) error {
 		}
 		s.End = slotLSN(end)
 	}
-	s.Standby = r.flag(5)
+	s.Standby = r.Flag(5)
 	s.Application = r.Text(2)
 	s.Client = strings.TrimSpace(r.Text(3))
-	if r.flag(4) {
+	if r.Flag(4) {
 		s.Client = "a local socket"
 	}
 	return nil
@@ -110,4 +110,53 @@ func (s *SlotState) Retained() uint64 {
 		return 0
 	}
 	return uint64(s.End - s.Restart)
+}
+
+// When a worker is suspended or cut off, another one runs the task, but the server keeps the session of the first until
+// wal_sender_timeout, or as long as that worker answers keepalives. The successor ends it. It recognizes the session by a
+// shared advisory lock, which never blocks: application_name does not distinguish connectors of different clusters.
+
+// lockKey is the key of the advisory lock of a task.
+func lockKey(identity string) int64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte("connectd " + identity))
+	return int64(h.Sum64())
+}
+
+// MarkSession marks a session as one of the task, until it ends.
+func MarkSession(ctx context.Context, conn *pgconn.PgConn, identity string) error {
+	if identity == "" {
+		return nil
+	}
+	return postgres.Wrap("mark the session", postgres.Run(ctx, conn, fmt.Sprintf("SELECT pg_catalog.pg_advisory_lock_shared(%d)", lockKey(identity))))
+}
+
+// previousSQL ends the session that uses a slot if it has the advisory lock.
+const previousSQL = `SELECT s.active_pid, pg_catalog.pg_terminate_backend(s.active_pid)` + markedSlotSQL
+
+// markedSlotSQL selects a slot whose session has the advisory lock.
+const markedSlotSQL = ` FROM pg_catalog.pg_replication_slots s
+ WHERE s.slot_name = %s AND EXISTS (SELECT FROM pg_catalog.pg_locks l WHERE l.pid = s.active_pid AND l.locktype = 'advisory' AND l.objsubid = 1
+ AND l.classid::bigint << 32 | l.objid::bigint = %d)`
+
+// EndPreviousSession ends the session of a previous run of the task if err is that it uses the slot. Otherwise, and if that
+// fails, the task has to wait for the slot, with a warning.
+func EndPreviousSession(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, identity string, err error, log *slog.Logger) {
+	var busy *BusyError
+	if identity == "" || !errors.As(err, &busy) {
+		return
+	}
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf(previousSQL, postgres.QuoteLiteral(s.Slot.Name), lockKey(identity)))
+	switch {
+	case err != nil:
+		log.Info("cannot end the session of the worker that ran this task before; waiting for wal_sender_timeout", "slot", s.Slot.Name, "holder", busy.Holder, "error", err)
+	case len(rows) > 0:
+		log.Info("ended the session of the worker that ran this task before, since it still used the replication slot", "slot", s.Slot.Name, "pid", rows[0].Text(0))
+	}
+}
+
+// UsesSlot reports whether a session of the task uses the slot.
+func UsesSlot(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, identity string) (bool, error) {
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf("SELECT 1"+markedSlotSQL, postgres.QuoteLiteral(s.Slot.Name), lockKey(identity)))
+	return len(rows) > 0, postgres.Wrap("look up the user of the replication slot", err)
 }

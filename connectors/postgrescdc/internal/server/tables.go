@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // A captured table has a topic. Its members are the partitions and inheritance children, such as the chunks of a
@@ -21,7 +22,7 @@ import (
 // CapturedTable is a table as described by the catalog. Outside of a Catalog, it is one that has a topic.
 type CapturedTable struct {
 	ID   uint32
-	Name settings.TableName
+	Name postgres.TableName
 	// Namespace is the OID of the schema.
 	Namespace uint32
 	// Kind is r for a table, p for a partitioned table and f for a foreign table; Leaf is set for a partition.
@@ -42,7 +43,7 @@ type CapturedTable struct {
 
 	parents []uint32
 	// member is the one member to read instead of the table, if the user may read it by its own name.
-	member *settings.TableName
+	member *postgres.TableName
 	narrow bool
 }
 
@@ -92,12 +93,12 @@ func (t CapturedTable) OnlyMember(ctx context.Context, conn *pgconn.PgConn, id u
 		return t, nil
 	}
 	t.Members, t.narrow = []uint32{id}, true
-	rows, err := RowsOf(ctx, conn, fmt.Sprintf(`SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf(`SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
  WHERE c.oid = %d AND pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND pg_catalog.has_table_privilege(c.oid, 'SELECT')`, id))
 	if len(rows) == 1 {
-		t.member = &settings.TableName{Schema: rows[0].Text(0), Table: rows[0].Text(1)}
+		t.member = &postgres.TableName{Schema: rows[0].Text(0), Table: rows[0].Text(1)}
 	}
-	return t, Wrap("look up a part of table "+t.Name.String(), err)
+	return t, postgres.Wrap("look up a part of table "+t.Name.String(), err)
 }
 
 // OIDArray returns an SQL constant of type oid[].
@@ -134,15 +135,15 @@ func ReadCatalog(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn)
 }
 
 func readCatalog(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, condition string) (*Catalog, error) {
-	rows, err := RowsOf(ctx, conn, fmt.Sprintf(tablesSQL, settings.QuoteLiteral(s.Publication.Name), condition))
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf(tablesSQL, postgres.QuoteLiteral(s.Publication.Name), condition))
 	if err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	c := &Catalog{ByID: make(map[uint32]*CapturedTable, len(rows)), ViaRoot: s.Publication.ViaRoot}
 	for _, r := range rows {
 		t := &CapturedTable{
-			ID: uint32(r.Number(0)), Name: settings.TableName{Schema: r.Text(1), Table: r.Text(2)}, Kind: r[3][0], Leaf: r.flag(4),
-			Identity: r[5][0], Pages: r.Number(6), Rows: r.Number(7), Unlogged: r.flag(8), LastColumn: int(r.Number(9)),
+			ID: uint32(r.Number(0)), Name: postgres.TableName{Schema: r.Text(1), Table: r.Text(2)}, Kind: r[3][0], Leaf: r.Flag(4),
+			Identity: r[5][0], Pages: r.Number(6), Rows: r.Number(7), Unlogged: r.Flag(8), LastColumn: int(r.Number(9)),
 			Namespace: uint32(r.Number(12)),
 		}
 		t.Selected = t.Kind != 'f' && s.Filter.Table(t.Name.Schema, t.Name.Table)
@@ -151,7 +152,7 @@ func readCatalog(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn,
 			t.parents = append(t.parents, uint32(id))
 		}
 		if r[11] != nil {
-			c.ViaRoot = r.flag(11)
+			c.ViaRoot = r.Flag(11)
 		}
 		c.All, c.ByID[t.ID] = append(c.All, t), t
 	}
@@ -236,11 +237,11 @@ func ParentOf(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, id
 
 // MeasurePages replaces the estimate of a table's pages, which only VACUUM and ANALYZE update, by its size.
 func (t *CapturedTable) MeasurePages(ctx context.Context, conn *pgconn.PgConn) error {
-	rows, err := RowsOf(ctx, conn, fmt.Sprintf("SELECT pg_catalog.pg_relation_size(%d) / pg_catalog.current_setting('block_size')::int", t.ID))
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf("SELECT pg_catalog.pg_relation_size(%d) / pg_catalog.current_setting('block_size')::int", t.ID))
 	if err == nil {
 		t.Pages = rows[0].Number(0)
 	}
-	return Wrap("measure table "+t.Name.String(), err)
+	return postgres.Wrap("measure table "+t.Name.String(), err)
 }
 
 // TableList returns quoted table names, separated by commas.

@@ -11,6 +11,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
 	"github.com/connectd/connectd/internal/java/javaregex"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Filter selects what is captured. It is immutable and safe for concurrent use. Its methods match
@@ -243,6 +244,6 @@ func (p *PublicationSettings) Identity(schema, table string) (*IdentityRule, err
 }
 
 // Rank returns the index of the first expression in table.include.list that matches the table.
-func (f *Filter) Rank(n TableName) int {
+func (f *Filter) Rank(n postgres.TableName) int {
 	return slices.IndexFunc(f.TableIn, func(re *pattern.Pattern) bool { return re.MatchString(n.String()) })
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Groups of keys, with the names and in the order of Debezium.
@@ -29,11 +30,8 @@ const (
 	NotificationTopic    = "notification.sink.topic.name"
 )
 
-// Keys that limit how long a connection may be silent, and how long it is used.
-const (
-	KeySilenceTimeout = "database.silence.timeout.ms"
-	KeyLifetime       = "slot.connection.lifetime.ms"
-)
+// KeyLifetime is the key that limits how long a replication connection is used.
+const KeyLifetime = "slot.connection.lifetime.ms"
 
 // SchemaChangesTopic is the key with the name of the topic for table schemas.
 const SchemaChangesTopic = "connectd.schema.changes.topic"
@@ -74,7 +72,7 @@ var connectionKeys = []connect.ConfigKey{
 	connect.BoolKey("database.tcpKeepAlive", true, "Accepted for compatibility: TCP keepalive is always on.").In(groupConnAdv),
 	connect.DurationKey("connection.validation.timeout.ms", time.Minute, "Timeout for opening a connection, in milliseconds.").
 		Validate(connect.AtLeast(1)).Low().In(groupRuntime),
-	connect.IntKey(KeySilenceTimeout, 60000,
+	connect.IntKey(postgres.KeySilenceTimeout, 60000,
 		"How long the server may send nothing before the connection is closed and reopened, in milliseconds. On the replication connection, the connector requests a status after half of that time; other connections rely on TCP keepalive. 0 leaves it to the operating system, which takes minutes to hours. Only in connectd.").
 		Validate(connect.Between(0, math.MaxInt32)).Low().In(groupRuntime),
 	sslModes.declare("prefer", "Whether the connection is encrypted and how the server certificate is verified, as in libpq.").

@@ -88,24 +88,6 @@ func (p *parser) crossKey() {
 	}
 }
 
-func (p *parser) server() ServerSettings {
-	c := p.c
-	if (c.String("database.sslcert") == "") != (c.String("database.sslkey") == "") {
-		p.fail("database.sslcert", "database.sslcert and database.sslkey must be set together", "")
-	}
-	if mode := p.choice(sslModes); strings.HasPrefix(mode, "verify-") && c.String("database.sslrootcert") == "" {
-		p.fail("database.sslrootcert", "is required with database.sslmode="+mode, "set the file with the certificate authorities")
-	}
-	return ServerSettings{
-		Host: c.String("database.hostname"), Port: c.Int("database.port"), User: c.String("database.user"),
-		Password: c.String("database.password"), Database: c.String("database.dbname"),
-		TLSMode: p.choice(sslModes), Cert: c.String("database.sslcert"), Key: c.String("database.sslkey"),
-		KeyPassword: c.String("database.sslpassword"), RootCert: c.String("database.sslrootcert"),
-		InitialStatements: splitStatements(c.String("database.initial.statements")), ConnectTimeout: c.Millis("connection.validation.timeout.ms"),
-		QueryTimeout: c.Millis("database.query.timeout.ms"), Silence: c.Millis(KeySilenceTimeout),
-	}
-}
-
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 
 func (p *parser) slot() SlotSettings {
@@ -166,17 +148,6 @@ func parsePluginOptions(list string) ([]PluginOption, error) {
 		out = append(out, PluginOption{name, strings.TrimSpace(value)})
 	}
 	return out, nil
-}
-
-// splitStatements splits at semicolons; two semicolons are an escaped one.
-func splitStatements(list string) []string {
-	var out []string
-	for _, s := range strings.Split(strings.ReplaceAll(list, ";;", "\x00"), ";") {
-		if s = strings.TrimSpace(strings.ReplaceAll(s, "\x00", ";")); s != "" {
-			out = append(out, s)
-		}
-	}
-	return out
 }
 
 func (p *parser) publication() PublicationSettings {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/pattern"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 const (
@@ -29,7 +30,7 @@ type ReselectRules struct {
 
 // Column reports whether the values of a column are queried. As in Debezium, the include list takes
 // precedence over the exclude list.
-func (r *ReselectRules) Column(n TableName, column string) bool {
+func (r *ReselectRules) Column(n postgres.TableName, column string) bool {
 	name := n.String() + ":" + column
 	if len(r.include) > 0 {
 		return r.include.Match(name)

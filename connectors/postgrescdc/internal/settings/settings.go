@@ -3,13 +3,12 @@
 package settings
 
 import (
-	"net"
-	"strconv"
 	"time"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/debezium"
 	"github.com/connectd/connectd/internal/java/javaregex"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Version is the Debezium release whose settings, events and offsets are supported.
@@ -46,7 +45,7 @@ func PluginInfo() connect.PluginInfo {
 // Settings is a validated configuration. It is immutable and safe for concurrent use. Keys with
 // fixed values hold them in lower case, with aliases resolved.
 type Settings struct {
-	Server        ServerSettings
+	Server        postgres.Settings
 	Slot          SlotSettings
 	Publication   PublicationSettings
 	Topics        TopicSettings
@@ -61,17 +60,6 @@ type Settings struct {
 	Columns *ColumnRules
 	// Reselect is nil if no values are queried again.
 	Reselect *ReselectRules
-}
-
-// ServerSettings define the connection to the database.
-type ServerSettings struct {
-	Host, User, Password, Database            string
-	Port                                      int
-	TLSMode, Cert, Key, KeyPassword, RootCert string
-	InitialStatements                         []string
-	ConnectTimeout                            time.Duration
-	Silence                                   time.Duration // before the server is considered unreachable, 0 for no limit
-	QueryTimeout                              time.Duration // for catalog queries, 0 for no limit
 }
 
 // SlotSettings define the replication slot and the stream.
@@ -196,7 +184,7 @@ func Parse(c connect.Config) (*Settings, connect.ConfigErrors) {
 	p.choices()
 	p.crossKey()
 	s := &Settings{
-		Server: p.server(), Slot: p.slot(), Publication: p.publication(), Topics: p.topics(),
+		Server: postgres.ReadSettings(c, p.choice(sslModes), p.fail), Slot: p.slot(), Publication: p.publication(), Topics: p.topics(),
 		Format: p.format(), Snapshot: p.snapshot(), Runtime: p.runtime(), Signals: p.signals(), Notifications: p.notices(), Reselect: p.reselect(),
 	}
 	var errs connect.ConfigErrors
@@ -206,11 +194,6 @@ func Parse(c connect.Config) (*Settings, connect.ConfigErrors) {
 	p.errs = append(p.errs, errs...)
 	p.errs = append(p.errs, checkUnsupported(c.Raw())...)
 	return s, p.sorted()
-}
-
-// Address returns host and port of the server.
-func (s *Settings) Address() string {
-	return net.JoinHostPort(s.Server.Host, strconv.Itoa(s.Server.Port))
 }
 
 // ForDryRun limits the connector to a snapshot, which needs neither a publication nor a permanent slot.

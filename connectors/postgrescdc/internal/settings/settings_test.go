@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -45,7 +46,7 @@ func mustParse(t testing.TB, pairs ...string) *Settings {
 func TestDefaults(t *testing.T) {
 	s := mustParse(t)
 	want := Settings{
-		Server: ServerSettings{
+		Server: postgres.Settings{
 			Host: "127.0.0.1", Port: 5432, User: "postgres", Database: "postgres", TLSMode: "prefer", ConnectTimeout: time.Minute, Silence: time.Minute, QueryTimeout: 10 * time.Minute,
 		},
 		Slot: SlotSettings{

@@ -11,13 +11,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/internal/java/javaregex"
-
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/event"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/internal/java/javaregex"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // BlockingRun is one attempt to read the tables of a request. Its goroutine exports a snapshot and reads
@@ -67,7 +67,7 @@ func (r *BlockingRun) export(ctx context.Context) error {
 	}
 	made, err := server.CreateSlot(ctx, r.s, repl, r.Warnings, server.TemporarySlotName(r.s.Slot.Name), true)
 	if err != nil {
-		server.CloseConn(repl)
+		postgres.CloseConn(repl)
 		return err
 	}
 	reader := NewReader(r.s, r.log, r.schemas, made, tables, r.metrics)
@@ -83,7 +83,7 @@ func (r *BlockingRun) findTables(ctx context.Context) ([]server.CapturedTable, m
 	if err != nil {
 		return nil, nil, err
 	}
-	defer server.CloseConn(conn.PgConn())
+	defer postgres.CloseConn(conn.PgConn())
 	tables, err := server.CapturedTables(ctx, r.s, conn.PgConn())
 	if err != nil {
 		return nil, nil, err

@@ -25,6 +25,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 	"github.com/connectd/connectd/internal/backoff"
 	"github.com/connectd/connectd/internal/java/javaregex"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Chunk is one chunk of an incremental snapshot, from its request until its rows are
@@ -114,7 +115,7 @@ func NewChunkReader(s *settings.Settings, unknown UnknownTable, sc *table.Envelo
 // Close closes the connection; the next Read opens another.
 func (r *ChunkReader) Close() {
 	if r.conn != nil {
-		server.CloseConn(r.conn.PgConn())
+		postgres.CloseConn(r.conn.PgConn())
 		r.conn = nil
 	}
 }
@@ -177,12 +178,12 @@ func (r *ChunkReader) resolve(ctx context.Context, t offset.IncrementalTable) ([
 // awaitTransactions waits until all running transactions have ended: what they wrote to
 // the table before it was published is not streamed, so the chunks must see it.
 func (r *ChunkReader) awaitTransactions(ctx context.Context) error {
-	rows, err := server.RowsOf(ctx, r.conn.PgConn(), "SELECT txid_current()")
+	rows, err := postgres.RowsOf(ctx, r.conn.PgConn(), "SELECT txid_current()")
 	if err != nil {
 		return err
 	}
 	for last := rows[0].Number(0); ; {
-		rows, err := server.RowsOf(ctx, r.conn.PgConn(), "SELECT txid_snapshot_xmin(txid_current_snapshot())")
+		rows, err := postgres.RowsOf(ctx, r.conn.PgConn(), "SELECT txid_snapshot_xmin(txid_current_snapshot())")
 		if err != nil || rows[0].Number(0) > last {
 			return err
 		}
@@ -216,7 +217,7 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	if tables[at], err = tables[at].OnlyMember(ctx, conn, t.Member); err != nil {
 		return err
 	}
-	err = server.Run(ctx, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE "+tables[at].Source()+" IN ACCESS SHARE MODE")
+	err = postgres.Run(ctx, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE "+tables[at].Source()+" IN ACCESS SHARE MODE")
 	if err != nil {
 		return err
 	}
@@ -239,13 +240,13 @@ func (r *ChunkReader) copyChunk(ctx context.Context, c *ChunkRows, n *offset.Inc
 	r.width = chunkWidth{table: t.Name, rows: len(c.keys), bytes: len(c.rows)}
 	// Nothing that a filter did outlasts the chunk. The stream only reaches WAL that is flushed, and reading may have pruned
 	// pages. An idle server flushes that after 15 seconds, or soon after a transaction with an ID has committed.
-	return server.Run(ctx, conn, "ROLLBACK; SELECT pg_catalog.txid_current() WHERE pg_catalog.pg_current_wal_flush_lsn() < '"+c.HighWatermark.String()+"'")
+	return postgres.Run(ctx, conn, "ROLLBACK; SELECT pg_catalog.txid_current() WHERE pg_catalog.pg_current_wal_flush_lsn() < '"+c.HighWatermark.String()+"'")
 }
 
 // readWatermark sets the high watermark of the transaction's snapshot and the transactions running in it.
 func (r *ChunkReader) readWatermark(ctx context.Context, c *ChunkRows) error {
 	conn := r.conn.PgConn()
-	rows, err := server.RowsOf(ctx, conn, "SELECT txid_current_snapshot(), pg_current_wal_insert_lsn()")
+	rows, err := postgres.RowsOf(ctx, conn, "SELECT txid_current_snapshot(), pg_current_wal_insert_lsn()")
 	if err != nil {
 		return fmt.Errorf("read snapshot LSN: %w", err)
 	}
@@ -308,7 +309,7 @@ func (r *ChunkReader) planTable(ctx context.Context, c *ChunkRows, t server.Capt
 func (r *ChunkReader) statement(plan *table.Plan, t server.CapturedTable, n *offset.Incremental, size int, conditions []string) string {
 	columns := make([]string, len(plan.Columns))
 	for i := range plan.Columns {
-		columns[i] = settings.QuoteIdent(plan.Described[i].Name)
+		columns[i] = postgres.QuoteIdent(plan.Described[i].Name)
 	}
 	keys := make([]string, len(plan.ChunkKey))
 	for i, k := range plan.ChunkKey {
@@ -317,7 +318,7 @@ func (r *ChunkReader) statement(plan *table.Plan, t server.CapturedTable, n *off
 	if len(n.After) == len(keys) {
 		values := make([]string, len(keys))
 		for i, v := range n.After {
-			values[i] = settings.QuoteLiteral(v)
+			values[i] = postgres.QuoteLiteral(v)
 		}
 		conditions = append(conditions, "("+strings.Join(keys, ", ")+") > ("+strings.Join(values, ", ")+")")
 	}

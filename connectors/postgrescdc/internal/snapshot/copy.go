@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // lsn is a position in the WAL.
@@ -96,10 +96,10 @@ func NewReader(s *settings.Settings, log *slog.Logger, sc *table.EnvelopeSchemas
 // connections have imported it.
 func (r *Reader) Run(ctx context.Context, repl *pgconn.PgConn) error {
 	conns, err := r.importSnapshot(ctx)
-	server.CloseConn(repl)
+	postgres.CloseConn(repl)
 	defer func() {
 		for _, c := range conns {
-			server.CloseConn(c.PgConn())
+			postgres.CloseConn(c.PgConn())
 		}
 	}()
 	if err != nil {
@@ -125,8 +125,8 @@ func (r *Reader) importSnapshot(ctx context.Context) ([]*pgx.Conn, error) {
 		}
 		conns = append(conns, c)
 		for _, sql := range []string{"SET statement_timeout = 0", "SET idle_in_transaction_session_timeout = 0",
-			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SET TRANSACTION SNAPSHOT " + settings.QuoteLiteral(r.exported)} {
-			if err := server.Run(ctx, c.PgConn(), sql); err != nil {
+			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SET TRANSACTION SNAPSHOT " + postgres.QuoteLiteral(r.exported)} {
+			if err := postgres.Run(ctx, c.PgConn(), sql); err != nil {
 				return conns, fmt.Errorf("import exported snapshot: %s: %w", sql, err)
 			}
 		}
@@ -141,11 +141,11 @@ func (r *Reader) lock(ctx context.Context, conn *pgconn.PgConn) error {
 		return nil
 	}
 	sql := fmt.Sprintf("SET LOCAL lock_timeout = %d; LOCK TABLE %s IN ACCESS SHARE MODE", r.s.Snapshot.LockTimeout.Milliseconds(), server.TableList(r.Tables))
-	err := server.Run(ctx, conn, sql)
-	if server.Code(err) == server.OutOfMemory {
+	err := postgres.Run(ctx, conn, sql)
+	if postgres.Code(err) == postgres.OutOfMemory {
 		err = fmt.Errorf("%w; the server's lock table cannot hold a lock for each of %d tables: raise max_locks_per_transaction, or set snapshot.locking.mode=none, which locks one after the other", err, len(r.Tables))
 	}
-	return server.Wrap("lock tables for the snapshot", err)
+	return postgres.Wrap("lock tables for the snapshot", err)
 }
 
 // inOrder returns the tables in the order in which they are read: by size if

@@ -17,6 +17,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // A transaction keeps each lock until it ends, and the lock table of a server has room for
@@ -44,14 +45,14 @@ func (l *lookup) open(ctx context.Context, s *settings.Settings) (*pgx.Conn, err
 		return nil, err
 	}
 	l.conn = conn
-	return conn, server.Run(ctx, conn.PgConn(), "SET lock_timeout = '1s'") // see errWanted
+	return conn, postgres.Run(ctx, conn.PgConn(), "SET lock_timeout = '1s'") // see errWanted
 }
 
 func (l *lookup) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil {
-		server.CloseConn(l.conn.PgConn())
+		postgres.CloseConn(l.conn.PgConn())
 	}
 }
 
@@ -81,7 +82,7 @@ func (r *Reader) turn(ctx context.Context, conn *pgconn.PgConn, j *job) (string,
 
 // release releases the lock of a table.
 func release(ctx context.Context, conn *pgconn.PgConn) error {
-	return server.Wrap("release table lock", server.Run(ctx, conn, "ROLLBACK TO SAVEPOINT turn; RELEASE SAVEPOINT turn"))
+	return postgres.Wrap("release table lock", postgres.Run(ctx, conn, "ROLLBACK TO SAVEPOINT turn; RELEASE SAVEPOINT turn"))
 }
 
 // planTable plans a locked table. COPY uses the current schema of a table even in an older
@@ -95,7 +96,7 @@ func (r *Reader) planTable(ctx context.Context, j *job, restrict table.Restricti
 		return err
 	}
 	known, err := table.Load(ctx, conn, j.table.ID)
-	if server.Code(err) == "55P03" {
+	if postgres.Code(err) == "55P03" {
 		err = errWanted
 	}
 	if err != nil {
@@ -116,8 +117,8 @@ func (r *Reader) planTable(ctx context.Context, j *job, restrict table.Restricti
 // hold locks a table against schema changes, as COPY will. The savepoint keeps the
 // transaction usable if the table does not exist.
 func (r *Reader) hold(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTable) (gone bool, err error) {
-	err = server.Run(ctx, conn, "SAVEPOINT turn; LOCK TABLE "+t.Source()+" IN ACCESS SHARE MODE")
-	missing := server.Code(err) == "42P01" || server.Code(err) == "3F000"
+	err = postgres.Run(ctx, conn, "SAVEPOINT turn; LOCK TABLE "+t.Source()+" IN ACCESS SHARE MODE")
+	missing := postgres.Code(err) == "42P01" || postgres.Code(err) == "3F000"
 	if err != nil && !missing {
 		return false, fmt.Errorf("lock table %s: %w", t.Name, err)
 	}
@@ -130,7 +131,7 @@ func (r *Reader) hold(ctx context.Context, conn *pgconn.PgConn, t server.Capture
 	if err == nil {
 		err = r.rewritten(ctx, conn, t)
 	}
-	return false, server.Wrap("lock table "+t.Name.String(), err)
+	return false, postgres.Wrap("lock table "+t.Name.String(), err)
 }
 
 // moved reports whether a table was dropped. It returns an error if the table was renamed: then
@@ -143,11 +144,11 @@ func (r *Reader) moved(ctx context.Context, t server.CapturedTable) (gone bool, 
 	if err != nil {
 		return false, err
 	}
-	rows, err := server.RowsOf(ctx, conn.PgConn(), fmt.Sprintf("SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = %d", t.ID))
+	rows, err := postgres.RowsOf(ctx, conn.PgConn(), fmt.Sprintf("SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = %d", t.ID))
 	if err != nil || len(rows) == 0 {
 		return err == nil, err
 	}
-	if t.Name != (settings.TableName{Schema: rows[0].Text(0), Table: rows[0].Text(1)}) {
+	if t.Name != (postgres.TableName{Schema: rows[0].Text(0), Table: rows[0].Text(1)}) {
 		return false, errRenamed
 	}
 	return false, nil
@@ -156,7 +157,7 @@ func (r *Reader) moved(ctx context.Context, t server.CapturedTable) (gone bool, 
 // rewritten returns an error if a table was rewritten or truncated after the snapshot was exported:
 // its new file appears empty there.
 func (r *Reader) rewritten(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTable) error {
-	changed, err := server.Scalar(ctx, conn, fmt.Sprintf(`SELECT coalesce(bool_or(relfilenode <> pg_catalog.pg_relation_filenode(oid)), false) FROM pg_catalog.pg_class
+	changed, err := postgres.Scalar(ctx, conn, fmt.Sprintf(`SELECT coalesce(bool_or(relfilenode <> pg_catalog.pg_relation_filenode(oid)), false) FROM pg_catalog.pg_class
  WHERE oid = ANY (%s)`, server.OIDArray(t.Read())))
 	if err != nil || changed == "f" {
 		return err
@@ -187,7 +188,7 @@ const WarnInterrupted = "snapshot_interrupted"
 // InterruptedText returns the text of the WarnInterrupted warning.
 func InterruptedText(err error) string {
 	text := "snapshot interrupted; resuming with a new snapshot of the tables that are not finished: " + err.Error()
-	if server.Code(err) == server.OutOfMemory {
+	if postgres.Code(err) == postgres.OutOfMemory {
 		text += "; the server's lock table is full: raise max_locks_per_transaction"
 	}
 	return text
@@ -201,7 +202,7 @@ func (r *Reader) divide(ctx context.Context, conn *pgconn.PgConn) error {
 				return err
 			}
 		}
-		parts := r.parts(t, server.Major(conn))
+		parts := r.parts(t, postgres.Major(conn))
 		for part, conditions := range parts {
 			r.jobs = append(r.jobs, &job{
 				table: t, number: number, part: part, parts: len(parts), conditions: conditions, blocks: make(chan []byte, blocksAhead),
@@ -242,7 +243,7 @@ func (r *Reader) copyStatement(t server.CapturedTable, plan *table.Plan, conditi
 		c := &plan.Columns[i]
 		columns[i] = "NULL"
 		if c.Field >= 0 || c.Key >= 0 {
-			columns[i] = settings.QuoteIdent(plan.Described[i].Name)
+			columns[i] = postgres.QuoteIdent(plan.Described[i].Name)
 		}
 	}
 	return "COPY (SELECT " + strings.Join(columns, ", ") + " FROM " + r.from(t, conditions) + ") TO STDOUT"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // TestTableIsLockedBeforeItIsRead changes tables after the snapshot is exported and before they are
@@ -23,13 +24,13 @@ func TestTableIsLockedBeforeItIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := session.PgConn()
-	defer server.CloseConn(conn)
+	defer postgres.CloseConn(conn)
 	tables, err := server.CapturedTables(t.Context(), s, conn)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, sql := range []string{"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SELECT count(*) FROM pg_class"} {
-		if err := server.Run(t.Context(), conn, sql); err != nil {
+		if err := postgres.Run(t.Context(), conn, sql); err != nil {
 			t.Fatal(err)
 		}
 	}

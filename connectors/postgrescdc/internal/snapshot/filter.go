@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // SQL of users becomes part of a COPY statement, which runs in a read-only transaction that is never committed. Before
@@ -35,7 +36,7 @@ func (r *Reader) checkCustom(ctx context.Context, conn *pgconn.PgConn, t server.
 		return checkFilter(ctx, conn, t, statement+condition)
 	}
 	_, err := conn.Prepare(ctx, "", statement, nil)
-	return server.Wrap("check snapshot.select.statement.overrides."+t.Name.String(), err)
+	return postgres.Wrap("check snapshot.select.statement.overrides."+t.Name.String(), err)
 }
 
 // checkFilter returns an error unless the filter of a signal is empty, or one condition or query without side effects.
@@ -51,9 +52,9 @@ func checkFilter(ctx context.Context, conn *pgconn.PgConn, t server.CapturedTabl
 		return fmt.Errorf("check filter of table %s: %w", t.Name, err)
 	}
 	// The planner folds a WITH query into the main query if, and only if, it has no side effects.
-	plan, err := server.RowsOf(ctx, conn, "EXPLAIN WITH connectd_filter AS "+bracketed(query)+" SELECT FROM connectd_filter")
-	if slices.ContainsFunc(plan, func(line server.Row) bool { return strings.TrimSpace(line.Text(0)) == "CTE connectd_filter" }) {
+	plan, err := postgres.RowsOf(ctx, conn, "EXPLAIN WITH connectd_filter AS "+bracketed(query)+" SELECT FROM connectd_filter")
+	if slices.ContainsFunc(plan, func(line postgres.Row) bool { return strings.TrimSpace(line.Text(0)) == "CTE connectd_filter" }) {
 		err = errSideEffects
 	}
-	return server.Wrap("check filter of table "+t.Name.String(), err)
+	return postgres.Wrap("check filter of table "+t.Name.String(), err)
 }

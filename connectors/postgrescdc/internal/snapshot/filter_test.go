@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/testkit"
 )
 
@@ -18,8 +18,8 @@ func TestServerChecksFilters(t *testing.T) {
 		CREATE FUNCTION reads() RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN true; END'`, nil)
 	conn, err := server.OpenSQL(t.Context(), d.settings(), server.RoleChunk)
 	testkit.Must(t, err)
-	defer server.CloseConn(conn.PgConn())
-	a := server.CapturedTable{Name: settings.TableName{Schema: "public", Table: "a"}, Kind: 'r'}
+	defer postgres.CloseConn(conn.PgConn())
+	a := server.CapturedTable{Name: postgres.TableName{Schema: "public", Table: "a"}, Kind: 'r'}
 	for filter, want := range map[string]string{
 		"id > 1 AND reads() AND now() > '2000-01-01'":                "passes",
 		"id IN (SELECT max(id) FROM a)":                              "passes",
@@ -38,7 +38,7 @@ func TestServerChecksFilters(t *testing.T) {
 		switch {
 		case errors.Is(err, errSideEffects):
 			got = "side effects"
-		case server.Code(err) == "42601":
+		case postgres.Code(err) == "42601":
 			got = "syntax"
 		case err != nil:
 			got = err.Error()

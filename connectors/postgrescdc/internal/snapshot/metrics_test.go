@@ -8,7 +8,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // shown returns the metrics of a snapshot by name.
@@ -22,7 +22,7 @@ func shown(f *Metrics, now time.Time) map[string]float64 {
 
 func TestRemainingTimeOfChunks(t *testing.T) {
 	t.Parallel()
-	tables := []server.CapturedTable{{Name: settings.TableName{Schema: "s", Table: "a"}, Rows: 300}, {Name: settings.TableName{Schema: "s", Table: "b"}, Rows: 100}, {Name: settings.TableName{Schema: "s", Table: "new"}, Rows: -1}}
+	tables := []server.CapturedTable{{Name: postgres.TableName{Schema: "s", Table: "a"}, Rows: 300}, {Name: postgres.TableName{Schema: "s", Table: "b"}, Rows: 100}, {Name: postgres.TableName{Schema: "s", Table: "new"}, Rows: -1}}
 	left := &offset.Incremental{Tables: []offset.IncrementalTable{{Name: "s.a"}, {Name: "s.b"}, {Name: "s.new"}, {Name: "s.[x]", Pattern: true}}, Rows: 100}
 	if n := left.Estimate(tables); n != 300 {
 		t.Errorf("%d rows are left, want 300", n)

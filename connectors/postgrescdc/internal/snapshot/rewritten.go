@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // keepsOlderRows reports whether the rows of a table that was rewritten after the snapshot was exported
@@ -18,6 +19,6 @@ func keepsOlderRows(ctx context.Context, conn *pgconn.PgConn, t server.CapturedT
 	if t.HasParts() { // a row of one partition proves nothing about the others
 		return false, nil
 	}
-	found, err := server.Scalar(ctx, conn, "SELECT EXISTS (SELECT FROM "+t.Source()+" WHERE ctid < '(1000,0)')")
-	return found == "t", server.Wrap("check for rows older than the table rewrite", err)
+	found, err := postgres.Scalar(ctx, conn, "SELECT EXISTS (SELECT FROM "+t.Source()+" WHERE ctid < '(1000,0)')")
+	return found == "t", postgres.Wrap("check for rows older than the table rewrite", err)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // TestRewrittenTables: a new snapshot is taken for tables that would appear empty, but not for
@@ -32,13 +33,13 @@ func TestRewrittenTables(t *testing.T) {
 				t.Fatal(err)
 			}
 			conn := session.PgConn()
-			defer server.CloseConn(conn)
+			defer postgres.CloseConn(conn)
 			tables, err := server.CapturedTables(t.Context(), s, conn)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, sql := range []string{"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SELECT count(*) FROM pg_class"} {
-				if err := server.Run(t.Context(), conn, sql); err != nil {
+				if err := postgres.Run(t.Context(), conn, sql); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -52,7 +53,7 @@ func TestRewrittenTables(t *testing.T) {
 			if err := r.rewritten(t.Context(), conn, tables[0]); errors.Is(err, errRewritten) != c.again {
 				t.Errorf("the check ends with %v", err)
 			}
-			rows, err := server.Scalar(t.Context(), conn, "SELECT count(*) FROM t")
+			rows, err := postgres.Scalar(t.Context(), conn, "SELECT count(*) FROM t")
 			if err != nil || (rows == "0") != c.again {
 				t.Errorf("the snapshot finds %s rows, %v", rows, err)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // missingPublication are the server functions that report a publication that did not exist when
@@ -61,9 +61,9 @@ func (st *Reader) takeOffer() error {
 
 // publicationNames returns the value of the option publication_names.
 func (st *Reader) publicationNames() string {
-	names := settings.QuoteIdent(st.Settings.Publication.Name)
+	names := postgres.QuoteIdent(st.Settings.Publication.Name)
 	if st.Inserts != 0 {
-		names += "," + settings.QuoteIdent(st.Settings.Publication.Inserts)
+		names += "," + postgres.QuoteIdent(st.Settings.Publication.Inserts)
 	}
 	return names
 }

@@ -6,12 +6,13 @@ import (
 	"context"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // explainRefused checks the slot again if the server has rejected START_REPLICATION, since the slot
 // may have been lost after Check.
 func (st *Reader) explainRefused(ctx context.Context, refused error) error {
-	if c := server.Code(refused); c != undefinedObject && c != notInState {
+	if c := postgres.Code(refused); c != undefinedObject && c != notInState {
 		return refused
 	}
 	if server.AwaitReady(ctx, st.conn) != nil {

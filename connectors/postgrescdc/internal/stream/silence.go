@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // meter counts received bytes.
@@ -81,7 +82,7 @@ func (q *silence) check(now time.Time, read int64) (ask, gone bool) {
 type silenceError struct{ lasted time.Duration }
 
 func (e *silenceError) Error() string {
-	return fmt.Sprintf("no data from the server for %s, and no reply to a status request; see %s", e.lasted.Round(time.Millisecond), settings.KeySilenceTimeout)
+	return fmt.Sprintf("no data from the server for %s, and no reply to a status request; see %s", e.lasted.Round(time.Millisecond), postgres.KeySilenceTimeout)
 }
 
 // Retriable makes the reader reconnect.

@@ -21,6 +21,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 const (
@@ -140,7 +141,7 @@ func (st *Reader) Run(ctx context.Context) {
 		if st.Next > from || !st.began.IsZero() && time.Since(st.began) > p.Policy.Max { // it has made progress, so this is a new failure
 			p.Reset()
 		}
-		if !server.IsRetriable(err) || p.Exhausted(st.Settings.Runtime.MaxRetries) {
+		if !postgres.IsRetriable(err) || p.Exhausted(st.Settings.Runtime.MaxRetries) {
 			st.Queue.Fail(fmt.Errorf("read replication slot %q: %w", st.Settings.Slot.Name, server.ExplainStaleCatalog(err, st.Settings.Slot.Name)))
 			return
 		}
@@ -192,7 +193,7 @@ func (st *Reader) dial(ctx context.Context) error {
 		st.wire = newWire(r)
 		return pgproto3.NewFrontend(st.wire, w)
 	}
-	st.conn, err = server.ConnectReplication(ctx, &config.Config)
+	st.conn, err = postgres.ConnectReplication(ctx, &config.Config)
 	return err
 }
 
@@ -205,7 +206,7 @@ func (st *Reader) begin(ctx context.Context) error {
 	err := pglogrepl.StartReplication(ctx, st.conn, st.Settings.Slot.Name, st.Next, o)
 	if err != nil {
 		err = server.ExplainBusy(ctx, st.Settings, st.conn, err)
-		if !st.used && server.Code(err) == server.ObjectInUse {
+		if !st.used && postgres.Code(err) == postgres.ObjectInUse {
 			if err := st.Confirm(ctx); err != nil {
 				return err
 			}
@@ -229,12 +230,12 @@ func (st *Reader) begin(ctx context.Context) error {
 // options returns the options of the output plugin. With protocol version 1 the server sends a
 // transaction after it has committed.
 func (st *Reader) options() []string {
-	o := []string{"proto_version '1'", "publication_names " + settings.QuoteLiteral(st.publicationNames())}
-	if server.Major(st.conn) >= 14 {
+	o := []string{"proto_version '1'", "publication_names " + postgres.QuoteLiteral(st.publicationNames())}
+	if postgres.Major(st.conn) >= 14 {
 		o = append(o, "messages 'true'")
 	}
 	for _, p := range st.Settings.Slot.Params {
-		o = append(o, settings.QuoteIdent(p.Name)+" "+settings.QuoteLiteral(p.Value))
+		o = append(o, postgres.QuoteIdent(p.Name)+" "+postgres.QuoteLiteral(p.Value))
 	}
 	return o
 }
@@ -458,18 +459,18 @@ func (st *Reader) sendPosition() error {
 // immediately.
 func (st *Reader) close() {
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.Background(), server.CloseTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), postgres.CloseTimeout)
 		_ = st.conn.Close(ctx)
 		cancel()
 	}()
 	if st.conn.IsClosed() || st.ReportAt.IsZero() {
 		return
 	}
-	_ = st.conn.Conn().SetDeadline(time.Now().Add(server.CloseTimeout))
+	_ = st.conn.Conn().SetDeadline(time.Now().Add(postgres.CloseTimeout))
 	if st.sendPosition() != nil {
 		return
 	}
-	_ = st.conn.Conn().SetDeadline(time.Now().Add(server.CloseTimeout))
+	_ = st.conn.Conn().SetDeadline(time.Now().Add(postgres.CloseTimeout))
 	st.conn.Frontend().Send(&pgproto3.CopyDone{})
 	_ = st.conn.Frontend().Flush()
 	for {

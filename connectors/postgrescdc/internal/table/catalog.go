@@ -10,9 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 	"github.com/connectd/connectd/internal/backoff"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // CatalogTable is a table as the catalog describes it now. The zero value stands for a table that
@@ -121,13 +121,13 @@ func Load(ctx context.Context, conn *pgx.Conn, id uint32) (*CatalogTable, error)
 	err = conn.QueryRow(ctx, keySQL, id).Scan(&t.Primary, &t.deferredKey, &t.key)
 	t.deferrable = t.Primary && t.deferredKey
 	if err != nil && err != pgx.ErrNoRows {
-		return nil, server.Wrap("read key", err)
+		return nil, postgres.Wrap("read key", err)
 	}
 	rows, err := conn.Query(ctx, partitionsSQL, id)
 	if err == nil {
 		t.partitions, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}
-	return t, server.Wrap("read partitions", err)
+	return t, postgres.Wrap("read partitions", err)
 }
 
 // query adapts a connection to the interface of package types.
@@ -160,7 +160,7 @@ func awaitVisible(ctx context.Context, conn *pgx.Conn, xid uint32) error {
 		var open bool
 		err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks WHERE locktype = 'transactionid' AND transactionid::text = $1)", fmt.Sprint(xid)).Scan(&open)
 		if err != nil || !open || waited >= visibilityTimeout {
-			return server.Wrap("check whether transaction has ended", err)
+			return postgres.Wrap("check whether transaction has ended", err)
 		}
 		if !backoff.Wait(ctx, visibilityPoll) {
 			return ctx.Err()

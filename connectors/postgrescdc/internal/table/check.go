@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // lsn is a position in the WAL.
@@ -62,12 +63,12 @@ const baselineSQL = `SELECT pg_catalog.txid_snapshot_xmin(pg_catalog.txid_curren
 
 // readBaseline reads the current baseline; on a standby there is none.
 func readBaseline(ctx context.Context, conn *pgconn.PgConn) (now baseline, err error) {
-	rows, err := server.RowsOf(ctx, conn, baselineSQL)
+	rows, err := postgres.RowsOf(ctx, conn, baselineSQL)
 	if err != nil {
 		return baseline{}, fmt.Errorf("read oldest running transaction: %w", err)
 	}
 	now.oldest = rows[0].Text(0)
-	return now, server.Wrap("read WAL insert position", now.at.Scan(rows[0].Text(1)))
+	return now, postgres.Wrap("read WAL insert position", now.at.Scan(rows[0].Text(1)))
 }
 
 // before returns the ID below which every transaction is visible to one that commits at the given LSN and

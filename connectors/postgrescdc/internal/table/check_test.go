@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
 )
 
@@ -73,7 +73,7 @@ ALTER TABLE t DROP COLUMN gone; CREATE PUBLICATION p FOR TABLE t`)
 				t.Fatal(err)
 			}
 			rs := Relations{Planner: &Planner{s: s}, baseline: now}
-			err = rs.verify(t.Context(), conn, &Relation{ID: uint32(oid), Name: settings.TableName{Schema: "public", Table: c.table}, Columns: c.columns}, c.commit)
+			err = rs.verify(t.Context(), conn, &Relation{ID: uint32(oid), Name: postgres.TableName{Schema: "public", Table: c.table}, Columns: c.columns}, c.commit)
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("got error %v, want %q", err, c.want)
 			}

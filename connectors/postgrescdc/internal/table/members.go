@@ -13,6 +13,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // The stream names a partition or an inheritance child by its own name. If the filters select only an ancestor, its
@@ -98,6 +99,6 @@ func isSqueezeCopy(ctx context.Context, conn *pgx.Conn, r *Relation) (bool, erro
 	if m == nil {
 		return false, nil
 	}
-	found, err := server.Scalar(ctx, conn.PgConn(), "SELECT EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid::bigint = "+m[1]+" AND oid >= 16384 AND relkind = 'r')")
+	found, err := postgres.Scalar(ctx, conn.PgConn(), "SELECT EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid::bigint = "+m[1]+" AND oid >= 16384 AND relkind = 'r')")
 	return found == "t", err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
 	"github.com/connectd/connectd/internal/debezium"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Planner builds the plans of tables.
@@ -199,7 +200,7 @@ func (p *Planner) column(t *Plan, i int, row *connect.Builder, taken map[string]
 }
 
 // fieldSchema adds the schema parameter of masked and truncated columns.
-func (p *Planner) fieldSchema(t settings.TableName, column, typeName string, length int, s *connect.Schema) *connect.Schema {
+func (p *Planner) fieldSchema(t postgres.TableName, column, typeName string, length int, s *connect.Schema) *connect.Schema {
 	name, value, ok := p.s.Columns.Parameter(t.Schema, t.Table, column, typeName, length)
 	if !ok {
 		return s

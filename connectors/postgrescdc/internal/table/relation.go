@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Relation is a table as a relation message describes it. Snapshots build it from the catalog.
 type Relation struct {
 	ID   uint32
-	Name settings.TableName
+	Name postgres.TableName
 	// Identity is the replica identity: d, n, f or i.
 	Identity byte
 	Columns  []RelationColumn

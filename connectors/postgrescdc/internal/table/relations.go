@@ -15,6 +15,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/pgoutput"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // ErrInterrupted reports that ctx ended while a message was being handled. The message has had no effect
@@ -145,7 +146,7 @@ func (rs *Relations) lookUp(ctx context.Context, conn *pgx.Conn, r *Relation, xi
 			known = nil
 		}
 	}
-	return known, server.Wrap("look up table "+r.Name.String(), err)
+	return known, postgres.Wrap("look up table "+r.Name.String(), err)
 }
 
 // NoteNewest records the number of a table's newest column, unless the table is known already.

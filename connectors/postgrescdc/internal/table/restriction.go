@@ -10,6 +10,7 @@ import (
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Restriction is the column list and the row filter that a publication has for a table.
@@ -29,13 +30,13 @@ func (x Restriction) Conditions() []string {
 
 // LoadRestriction reads the column list and the row filter of a table, which exist since PostgreSQL 15.
 func LoadRestriction(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn, t server.CapturedTable) (Restriction, error) {
-	if server.Major(conn) < 15 {
+	if postgres.Major(conn) < 15 {
 		return Restriction{}, nil
 	}
-	rows, err := server.RowsOf(ctx, conn, fmt.Sprintf(`SELECT pg_catalog.pg_get_expr(r.prqual, r.prrelid), a.attname
+	rows, err := postgres.RowsOf(ctx, conn, fmt.Sprintf(`SELECT pg_catalog.pg_get_expr(r.prqual, r.prrelid), a.attname
  FROM pg_catalog.pg_publication_rel r JOIN pg_catalog.pg_publication p ON p.oid = r.prpubid
  LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = r.prrelid AND a.attnum = ANY (r.prattrs)
- WHERE p.pubname = %s AND r.prrelid = %d`, settings.QuoteLiteral(s.Publication.Name), t.ID))
+ WHERE p.pubname = %s AND r.prrelid = %d`, postgres.QuoteLiteral(s.Publication.Name), t.ID))
 	if err != nil {
 		return Restriction{}, fmt.Errorf("look up publication of %s: %w", t.Name, err)
 	}

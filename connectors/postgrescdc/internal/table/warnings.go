@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/connectors/postgrescdc/types"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
 // Reasons why the primary key of a table cannot be the record key.
@@ -87,7 +87,7 @@ func (p *Planner) Warnings(t *Plan) []Warning {
 		}
 		if !t.Described[i].NotNull {
 			null.Columns = append(null.Columns, column(i))
-			null.SQL = strings.TrimSpace(null.SQL + " " + table + " ALTER " + settings.QuoteIdent(t.Described[i].Name) + " SET NOT NULL;")
+			null.SQL = strings.TrimSpace(null.SQL + " " + table + " ALTER " + postgres.QuoteIdent(t.Described[i].Name) + " SET NOT NULL;")
 		}
 		if c.Plan.Inexact != "" {
 			inexact.Columns, inexact.Why = append(inexact.Columns, column(i)), "different rows can have the same key; set "+c.Plan.Inexact

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package postgres
 
 import (
 	"context"
@@ -8,12 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
-
-type lsn = pglogrepl.LSN
 
 // Row is a result row in text format; NULL is nil.
 type Row [][]byte
@@ -21,7 +18,8 @@ type Row [][]byte
 // Text returns a value as text, "" for NULL.
 func (r Row) Text(i int) string { return string(r[i]) }
 
-func (r Row) flag(i int) bool { return len(r[i]) == 1 && r[i][0] == 't' }
+// Flag returns a boolean value, false for NULL.
+func (r Row) Flag(i int) bool { return len(r[i]) == 1 && r[i][0] == 't' }
 
 // Number returns an integer value, 0 for NULL.
 func (r Row) Number(i int) int64 {
@@ -97,49 +95,4 @@ func One[T any](ctx context.Context, conn *pgx.Conn, sql string) (T, error) {
 		return none, err
 	}
 	return pgx.CollectExactlyOneRow(rows, pgx.RowToStructByNameLax[T])
-}
-
-// Listed joins names for a message; after the first few it only gives their number.
-func Listed(names []string) string {
-	const most = 10
-	text := ""
-	for i, n := range names {
-		if i == most {
-			return text + fmt.Sprintf(" and %d more", len(names)-most)
-		}
-		if i > 0 {
-			text += ", "
-		}
-		text += n
-	}
-	return text
-}
-
-// duplicateObject is the SQLSTATE for an object that already exists.
-const duplicateObject = "42710"
-
-// OutOfMemory is the SQLSTATE of a full lock table, among others.
-const OutOfMemory = "53200"
-
-// MaxSQLLength limits the length of statements in errors and logs, in bytes.
-const MaxSQLLength = 4000
-
-// ShortSQL truncates a statement to MaxSQLLength.
-func ShortSQL(sql string) string {
-	if len(sql) <= MaxSQLLength {
-		return sql
-	}
-	end := strings.LastIndexByte(sql[:MaxSQLLength], ' ')
-	if end < 0 {
-		end = MaxSQLLength
-	}
-	return fmt.Sprintf("%s … (%d bytes in all)", strings.ToValidUTF8(sql[:end], ""), len(sql))
-}
-
-// ShortAdvice is ShortSQL for statements that users are to run.
-func ShortAdvice(sql string) string {
-	if len(sql) <= MaxSQLLength {
-		return sql
-	}
-	return ShortSQL(sql) + "; connectd doctor prints the full statement"
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package postgrescdc
+package postgres
 
 import (
 	"net"
@@ -8,15 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
-	"github.com/connectd/connectd/internal/postgres/pgtest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // TestConnectionsAreProbed: the operating system closes connections whose peer is silent for too
 // long.
 func TestConnectionsAreProbed(t *testing.T) {
 	t.Parallel()
-	srv := pgtest.Shared(t)
+	srv, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.Must(t, err)
+	defer srv.Close()
 	for _, c := range []struct {
 		silence             time.Duration
 		idle, pause, probes int
@@ -26,11 +27,11 @@ func TestConnectionsAreProbed(t *testing.T) {
 		{silence: 100 * time.Millisecond, idle: 1, pause: 1, probes: 4, unconfirmed: 5000},
 		{silence: time.Minute, idle: 30, pause: 8, probes: 4, unconfirmed: 60_000},
 	} {
-		conn, err := server.Dialer(c.silence).DialContext(t.Context(), "tcp", srv.Addr())
+		conn, err := dialer(c.silence).DialContext(t.Context(), "tcp", srv.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		for option, want := range map[int]int{syscall.TCP_KEEPIDLE: c.idle, syscall.TCP_KEEPINTVL: c.pause, syscall.TCP_KEEPCNT: c.probes, server.TCPUserTimeout: c.unconfirmed} {
+		for option, want := range map[int]int{syscall.TCP_KEEPIDLE: c.idle, syscall.TCP_KEEPINTVL: c.pause, syscall.TCP_KEEPCNT: c.probes, tcpUserTimeout: c.unconfirmed} {
 			if got := socketOption(t, conn, option); got != want {
 				t.Errorf("silence %s: option %d is %d, want %d", c.silence, option, got, want)
 			}

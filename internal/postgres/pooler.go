@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package postgres
 
 import (
 	"context"
@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
 // PoolerAdvice says what the connector needs of a connection pooler.
@@ -64,7 +62,7 @@ func applyOptions(ctx context.Context, conn *pgconn.PgConn, config *pgconn.Confi
 	var calls []string
 	for _, option := range strings.Fields(config.RuntimeParams["options"]) {
 		if name, value, ok := strings.Cut(option, "="); ok {
-			calls = append(calls, "pg_catalog.set_config("+settings.QuoteLiteral(name)+", "+settings.QuoteLiteral(value)+", false)")
+			calls = append(calls, "pg_catalog.set_config("+QuoteLiteral(name)+", "+QuoteLiteral(value)+", false)")
 		}
 	}
 	return Wrap("set up session", Run(ctx, conn, "SELECT "+strings.Join(calls, ", ")))

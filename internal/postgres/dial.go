@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package postgres
 
 import (
 	"net"
@@ -12,10 +12,10 @@ import (
 // closed.
 const keepaliveProbes = 4
 
-// Dialer detects peers that have vanished: idle connections by TCP keepalive, and, where the
+// dialer detects peers that have vanished: idle connections by TCP keepalive, and, where the
 // operating system supports it, connections with unacknowledged data by a timeout. silence is the
 // detection time of either, with a minimum of a few seconds; 0 leaves it to the operating system.
-func Dialer(silence time.Duration) *net.Dialer {
+func dialer(silence time.Duration) *net.Dialer {
 	d := &net.Dialer{}
 	if silence <= 0 {
 		return d

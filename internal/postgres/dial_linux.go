@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package postgres
 
 import (
 	"syscall"
 	"time"
 )
 
-// TCPUserTimeout is the socket option TCP_USER_TIMEOUT, whose value is in milliseconds.
-const TCPUserTimeout = 18
+// tcpUserTimeout is the socket option TCP_USER_TIMEOUT, whose value is in milliseconds.
+const tcpUserTimeout = 18
 
 // setUserTimeout limits how long sent data may stay unacknowledged.
 func setUserTimeout(c syscall.RawConn, d time.Duration) error {
 	var err error
 	if failed := c.Control(func(fd uintptr) {
-		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, TCPUserTimeout, int(d.Milliseconds()))
+		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(d.Milliseconds()))
 	}); failed != nil {
 		return failed
 	}
