@@ -12,7 +12,7 @@ cdc         change data capture under random kills of the worker, its connection
 streams     every stream operator under random kills
 group       several workers under kills and network partitions
 postgres    change data capture on other versions of PostgreSQL
-extensions  the types of PostGIS and pgvector (needs micromamba)
+extensions  PostGIS, pgvector, pg_repack and PgBouncer (needs micromamba and the last two)
 kafka       all tests that talk to a broker, on Apache Kafka (needs Java and Maven)
 old-kafka   the suite of make test-kafka on older versions of Apache Kafka (needs Java and Maven)
 kerberos    the login to Apache Kafka with Kerberos (needs a KDC, Java and Maven)
@@ -57,6 +57,8 @@ area_postgres() {
 }
 
 area_extensions() {
+  test/needs.sh pg_repack pgbouncer
+  PATH="$PATH:/usr/sbin" "${go_test[@]}" -tags extensions -run 'TestPgRepack|TestPgBouncer' ./test/cdc
   CONNECTD_TEST_POSTGRES_BIN="$(test/peers/extensions.sh)"
   export CONNECTD_TEST_POSTGRES_BIN
   "${go_test[@]}" -tags extensions -run 'TestPostGIS|TestPgvector' ./connectors/postgrescdc

@@ -9,6 +9,11 @@ if [ "${1:-}" = --install ]; then
 fi
 
 has() { command -v "$1" > /dev/null 2>&1; }
+# The version of the server that the tests find, or else the one that the distribution has.
+newest_postgres() {
+  { printf '%s\n' /usr/lib/postgresql/* | grep -o '[0-9]*$' || apt-cache depends postgresql 2> /dev/null | grep -o 'postgresql-[0-9]*$' | cut -d- -f2; } |
+    sort -n | tail -n 1
+}
 missing=() packages=()
 for name in "$@"; do
   case "$name" in
@@ -18,6 +23,8 @@ for name in "$@"; do
   kerberos) has krb5kdc || [ -x /usr/sbin/krb5kdc ] || packages+=(krb5-kdc krb5-admin-server) ;;
   mvn) has mvn || packages+=(maven) ;;
   node) has node || packages+=(nodejs) ;;
+  pg_repack) has pg_repack || packages+=("postgresql-$(newest_postgres)-repack") ;;
+  pgbouncer) has pgbouncer || [ -x /usr/sbin/pgbouncer ] || packages+=(pgbouncer) ;;
   python) python3 -c 'import ensurepip, venv' 2> /dev/null || packages+=(python3 python3-venv) ;;
   *) has "$name" || packages+=("$name") ;;
   esac

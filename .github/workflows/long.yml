@@ -20,6 +20,8 @@ jobs:
           go-version-file: go.mod
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.area == 'extensions' || matrix.area == 'referee'
+      - run: sudo test/needs.sh --install pg_repack pgbouncer
+        if: matrix.area == 'extensions'
       - run: sudo test/needs.sh --install kerberos
         if: matrix.area == 'kerberos'
       - run: make test-long AREA=${{ matrix.area }}

@@ -48,6 +48,10 @@ func (t *task) startTracking(start *startPoint) error {
 	p.Ledger = t.tracking.ledger.Text()
 	t.compare(p, v)
 	repeatBegun(p)
+	if p.Stale != nil && !t.s.Slot.LostDeletes {
+		t.abandonDeletes(p, v)
+	}
+	t.setLedger(p, t.tracking.ledger.Written(start.older...))
 	if start.snapshot != nil { // it reads these tables anyway
 		read := map[uint32]bool{}
 		var names []string
@@ -69,7 +73,7 @@ func (t *task) lackingAfterSnapshot(v *coverage.Survey, was *offset.Lacking, gap
 	gaps := map[string]string{}
 	for _, c := range v.Tables {
 		name := c.Name.String()
-		if t.s.Slot.LostDeletes && c.Keyed() && v.Reads(c) || t.s.Filter.Signals(c.Name.Schema, c.Name.Table) {
+		if t.s.Slot.LostDeletes && v.CanFindDeletes(c) || t.s.Filter.Signals(c.Name.Schema, c.Name.Table) {
 			continue
 		}
 		if why := cmp.Or(was.AllGaps()[name], gap); why != "" {

@@ -3,6 +3,7 @@
 package postgrescdc
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -67,6 +68,9 @@ func newHistory(t *testing.T, n int) *history {
 	h.app = h.session()
 	h.props["publish.via.partition.root"] = strconv.FormatBool(h.rand.IntN(2) == 0)
 	h.props[settings.KeyLostDeletes] = strconv.FormatBool(n%3 == 1)
+	if n%2 == 0 && n%3 != 1 {
+		h.route()
+	}
 	if h.rand.IntN(3) == 0 {
 		h.props["skipped.operations"] = "none"
 	}
@@ -338,7 +342,7 @@ func (h *history) verify() {
 	}
 	for _, c := range reported {
 		slices.Sort(want[c.Table])
-		got := h.replay(c.Topic)
+		got := h.replay(h.topicOf(c))
 		warned := slices.ContainsFunc(h.warnings.List(), func(w connect.Warning) bool {
 			return slices.Contains(c.Reasons, w.Kind) && strings.Contains(w.Message, c.Table)
 		})
@@ -351,6 +355,14 @@ func (h *history) verify() {
 		}
 		h.t.Logf("coverage: %s %v", c.Coverage, c.Reasons)
 	}
+}
+
+// topicOf returns the topic of a table before transforms, which the task must name unless there is a router.
+func (w *world) topicOf(c connect.TableCoverage) string {
+	if routed := w.props["transforms"] != ""; routed != (c.Topic == "") {
+		w.t.Errorf("the topic of %s is said to be %q", c.Table, c.Topic)
+	}
+	return cmp.Or(c.Topic, w.props["topic.prefix"]+"."+c.Table)
 }
 
 // replay returns the rows that a consumer of a topic has at its end, as id=v. Rows without a key can be there twice.

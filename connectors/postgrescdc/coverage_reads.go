@@ -171,7 +171,7 @@ func (t *task) beginRepair(ctx context.Context, named map[string]*coverage.Table
 		t.urgent = true
 		return
 	}
-	marks, err := deletes.MarkTopics(ctx, t.s, t.worker, t.warnings, tables)
+	marks, err := deletes.MarkTopics(ctx, t.s, t.worker, tables)
 	if t.warnings.Check(warnRepairFailed, t.s.Slot.Name, "the topics of tables with missing deletes cannot be read; trying again", err); err != nil {
 		return
 	}
@@ -193,15 +193,16 @@ func (t *task) repairIsRead(k *offset.StaleKeys) bool {
 	return p.Incremental == nil || !slices.ContainsFunc(p.Incremental.Tables, func(o offset.IncrementalTable) bool { return o.New && repaired(o.Due()) })
 }
 
-// endRepair removes the gaps whose deletes have all been written.
+// endRepair removes the gaps whose deletes have all been written, and enters those of the other tables.
 func (t *task) endRepair(k *offset.StaleKeys, finder *deletes.Finder) {
 	p, gaps := &t.emitter.Offset, map[string]string{}
 	maps.Copy(gaps, p.Lacking.AllGaps())
 	for _, name := range k.Repairs {
-		if c := t.tracking.survey.Named(name); c != nil && finder.Doubts(t.s.TopicOf(c.Name)) {
-			gaps[name] = coverage.GapUnrepairable
-		} else {
-			delete(gaps, name)
+		delete(gaps, name)
+	}
+	for _, c := range t.tracking.survey.Tables {
+		if finder.Doubts(t.s.TopicOf(c.Name)) && gaps[c.Name.String()] == "" {
+			gaps[c.Name.String()] = coverage.GapUnrepairable
 		}
 	}
 	p.Lacking = p.Lacking.With(p.Lacking.Waiting(), gaps)

@@ -130,7 +130,10 @@ func (r *coverageReport) tables() []connect.TableCoverage {
 	out := make([]connect.TableCoverage, 0, len(v.Tables))
 	for _, t := range v.Tables {
 		name := t.Name.String()
-		c := connect.TableCoverage{Table: name, Topic: r.s.TopicOf(t.Name), Coverage: connect.CoverageComplete, Reasons: reasons[name]}
+		c := connect.TableCoverage{Table: name, Coverage: connect.CoverageComplete, Reasons: reasons[name]}
+		if !r.s.Topics.Routed {
+			c.Topic = r.s.TopicOf(t.Name)
+		}
 		if r.raised[conditionID{coverage.KindOperations, r.s.Publication.Name}] != "" {
 			c.Reasons = append(c.Reasons, coverage.KindOperations)
 		}

@@ -13,8 +13,10 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/preflight"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // scene is a history with chosen events. Its tables have the columns id and v, and are checked only when it says so.
@@ -45,7 +47,7 @@ func (s scene) has(table, rows string, want connect.Coverage, reasons ...string)
 	if i < 0 || all[i].Coverage != want || !slices.Equal(all[i].Reasons, reasons) {
 		s.t.Fatalf("the coverage is %+v, want %s %v for %s; the warnings are %v", all, want, reasons, table, s.warnings.List())
 	}
-	if got := strings.Join(s.replay(all[i].Topic), " "); got != rows {
+	if got := strings.Join(s.replay(s.topicOf(all[i])), " "); got != rows {
 		s.t.Errorf("the topic of %s has %q, want %q", table, got, rows)
 	}
 }
@@ -134,6 +136,41 @@ func TestIdentityIsGuardedWhilePaused(t *testing.T) {
 	w.eventually("the application can update, and a warning says why updates are missing", func() bool {
 		return w.srv.Exec(t.Context(), w.db, "UPDATE a SET v = 3") == nil && strings.Contains(r.warned(coverage.KindNoIdentity), "public.a")
 	})
+}
+
+// TestIdentityIsGuardedWithoutATask: the connector keeps running when its task has failed.
+func TestIdentityIsGuardedWithoutATask(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, tableA, nil)
+	s.then("")
+	s.stop()
+	s.props[settings.KeyCheckInterval] = "30"
+	connector, warnings := Plugin().New(), connect.NewWarnings(testLog())
+	testkit.Must(t, connector.Start(t.Context(), connect.ConnectorContext{Config: s.config(), Log: testLog(), Warnings: warnings}))
+	defer func() { testkit.Must(t, connector.Stop(t.Context())) }()
+	s.exec("COMMENT ON PUBLICATION dbz_publication IS NULL; ALTER TABLE a DROP CONSTRAINT a_pkey")
+	warns := func(text string) {
+		t.Helper()
+		s.eventually("the connector warns that "+text, func() bool { return strings.Contains(fmt.Sprint(warnings.List()), text) })
+	}
+	warns("every UPDATE and DELETE of them fails") // the publication may be Debezium's
+	s.exec(server.CreatedSQL("dbz_publication"))
+	warns("only their inserts are captured")
+	s.then("UPDATE a SET v = 9 WHERE id = 1; INSERT INTO a VALUES (3, 3)")
+	s.has("a", "1=1 2=2 3=3", incomplete, coverage.KindNoIdentity)
+	s.eventually("the connector leaves the warning to the task", func() bool { return len(warnings.List()) == 0 })
+}
+
+func TestFirstRowsOfANewTableWithoutSnapshots(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, tableA, map[string]string{"snapshot.mode": "no_data"})
+	if s.then(""); s.task.warned(warnNotRead) != "" {
+		t.Error("there is a warning about a table from before the start")
+	}
+	s.then("CREATE TABLE b (id int PRIMARY KEY, v int); INSERT INTO b VALUES (1, 1)")
+	s.then("INSERT INTO b VALUES (2, 2)")
+	s.has("b", "2=2", connect.CoverageChanges)
+	s.warns(warnNotRead, "public.b", offset.SignalExecute)
 }
 
 // TestInsertsPublicationForAnOlderSlot: the connector was created by Debezium or an older version, and lags. The server
@@ -431,6 +468,13 @@ func TestOverrideThatCannotWorkFailsTheTask(t *testing.T) {
 	w := newWorld(t, tableA, map[string]string{"snapshot.select.statement.overrides": "public.a", "snapshot.select.statement.overrides.public.a": "SELECT nothing FROM a"})
 	r := w.start()
 	defer r.stop()
+	open := w.session()
+	open.do("BEGIN; SELECT txid_current()")
+	w.eventually("a call of Poll ends while the next snapshot waits for a transaction", func() bool {
+		r.poll(200*time.Millisecond, 10)
+		return r.task.running.Err() != nil
+	})
+	open.do("COMMIT")
 	if err := r.pollUntilError(); !strings.Contains(err.Error(), `"nothing" does not exist`) {
 		t.Errorf("the task ends with %v", err)
 	}

@@ -4,8 +4,9 @@
 // emits them in the event format of Debezium's connector for PostgreSQL 3.7.
 //
 // This package is the connector's task: how it starts (start.go), its poll loop (poll.go), what it
-// commits (task.go), and when snapshots and signals have their turn. What it works with is in
-// packages under internal/. Each imports only those above it in this list, and none the task:
+// commits (task.go), and when snapshots and signals have their turn; source.go guards the application
+// while there is no task. What it works with is in packages under internal/.
+// Each imports only those above it in this list, and none the task:
 //
 //	pgvalue    parsers of the text and binary formats of values
 //	settings   the configuration, parsed once: filters, masks, names; opens no connection

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
@@ -61,7 +61,7 @@ func TestGapWhileStreaming(t *testing.T) {
 					}
 					return rows == 2+round
 				})
-				if !slices.ContainsFunc(w.warnings.List(), func(x connect.Warning) bool { return x.Kind == deletes.WarnMissing }) {
+				if !slices.ContainsFunc(w.warnings.List(), func(x connect.Warning) bool { return x.Kind == coverage.KindGap }) {
 					t.Error("no warning says that the delete is missing")
 				}
 				w.exec("INSERT INTO a VALUES (2, 'again')")

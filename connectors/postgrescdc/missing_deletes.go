@@ -10,30 +10,39 @@ import (
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
+	"github.com/connectd/connectd/internal/postgres"
 )
 
-// warnMissingDeletes warns that a new snapshot is taken without slot.lost.deletes, so rows that were deleted
-// in the meantime keep their records.
-func (t *task) warnMissingDeletes(why string) {
-	if t.s.Slot.LostDeletes {
-		return
+// olderRecords returns the names of the tables, captured or not, whose topics may have records of an earlier connector, or
+// from before the offsets were deleted. Records of a killed first start do not count.
+func (t *task) olderRecords(ctx context.Context, v *coverage.Survey) ([]string, error) {
+	if t.worker == nil {
+		return nil, nil
 	}
-	t.warnings.Add(deletes.WarnMissing, t.s.Slot.Name, "taking a new snapshot of the tables, because "+why+": rows that were deleted since their topics were written keep their records there, without a delete. "+
-		"Set "+settings.KeyLostDeletes+"=true before the next snapshot, or delete these rows in the systems that consume the topics", 1)
+	var earlier []string
+	if t.earlierTopics != nil {
+		earlier = t.earlierTopics()
+	}
+	var tables []postgres.TableName
+	for _, f := range v.Facts() {
+		tables = append(tables, f.Name)
+	}
+	names, err := deletes.WithRecords(ctx, t.s, t.worker, tables, earlier)
+	if err != nil {
+		return nil, postgres.Temporary("look for older records in the topics: " + err.Error())
+	}
+	return names, nil
 }
 
-// olderRecords returns the gaps of tables whose topics have records of an earlier connector, which had another name or
-// whose offsets were deleted. Records of a killed first start do not count.
-func (t *task) olderRecords(ctx context.Context, tables []server.CapturedTable) *offset.Lacking {
-	gaps := map[string]string{}
-	if t.worker != nil {
-		for _, name := range deletes.WithRecords(ctx, t.s, t.worker, tables) {
-			gaps[name] = coverage.GapStartedOver
+// abandonDeletes ends the search for missing deletes in an offset, and leaves gaps in its place.
+func (t *task) abandonDeletes(p *offset.Offset, v *coverage.Survey) {
+	for _, c := range v.Tables {
+		if _, marked := p.Stale.Before[t.s.TopicOf(c.Name)]; marked && p.Lacking.AllGaps()[c.Name.String()] == "" {
+			t.record(p, 0, coverage.Change{Table: c, Gap: coverage.GapStartedOver})
 		}
 	}
-	return (*offset.Lacking)(nil).With(nil, gaps)
+	p.Stale = nil
 }
 
 // missingDeletes is the state of Poll while it writes missing deletes.
@@ -133,24 +142,10 @@ func (t *task) deleteKey(b *connect.Batch, raw []byte) error {
 	return nil
 }
 
-// findMissingDeletes starts the search for missing deletes if the offset has any to write.
-func (t *task) findMissingDeletes(ctx context.Context) {
-	k := t.emitter.Offset.Stale
-	if k != nil && !t.s.Slot.LostDeletes {
-		if k.Repairs == nil { // their gaps are still in the offset
-			t.warnMissingDeletes("the stream could not continue")
-		}
-		k, t.emitter.Offset.Stale = nil, nil
-	}
-	if k != nil && (k.Repairs == nil || k.Written) {
-		t.searchDeletes(ctx, k)
-	}
-}
-
 // searchDeletes starts the goroutine that finds the keys once the rows are committed.
 func (t *task) searchDeletes(ctx context.Context, k *offset.StaleKeys) {
 	t.rowsCommitted.Store(k.Written)
-	r := deletes.NewFinder(t.s, t.warnings, t.emitter.EnvelopeSchemas(), t.worker, k)
+	r := deletes.NewFinder(t.s, t.log, t.emitter.EnvelopeSchemas(), t.worker, k)
 	t.deletes = missingDeletes{reader: r}
 	t.wg.Go(func() { r.Run(ctx) })
 }

@@ -3,16 +3,18 @@
 package postgrescdc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/connectd/connectd/connect"
-	"github.com/connectd/connectd/connectors/postgrescdc/internal/deletes"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 	"github.com/connectd/connectd/internal/broker/brokertest"
@@ -27,6 +29,14 @@ type topicsWorld struct {
 	producer *kafka.Producer
 	// partitions is the number of partitions of each topic.
 	partitions int32
+	// routed is the topic to which a router sends all records; "" without one.
+	routed string
+}
+
+// route adds a router to the settings, and makes commit do its work.
+func (w *topicsWorld) route() {
+	w.routed = w.props["topic.prefix"] + "-all"
+	maps.Copy(w.props, map[string]string{"transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": ".*", "transforms.r.replacement": w.routed})
 }
 
 func newTopicsWorld(t *testing.T, ddl string, schemas bool, props map[string]string) *topicsWorld {
@@ -72,7 +82,11 @@ func (w *topicsWorld) commit(r *taskRun, b *connect.Batch, n int) {
 		if rec.Err != nil {
 			w.t.Fatal(rec.Err)
 		}
-		if _, err := w.cluster.EnsureTopic(ctx, kafka.TopicSpec{Name: rec.Topic, Partitions: w.partitions, Replication: 1}); err != nil {
+		topic := cmp.Or(w.routed, rec.Topic)
+		if !slices.Contains(w.earlier, topic) {
+			w.earlier = append(w.earlier, topic)
+		}
+		if _, err := w.cluster.EnsureTopic(ctx, kafka.TopicSpec{Name: topic, Partitions: w.partitions, Replication: 1}); err != nil {
 			w.t.Fatal(err)
 		}
 		key, _, err := w.keys.FromConnect(nil, rec.Topic, rec.KeySchema, rec.Key)
@@ -83,7 +97,7 @@ func (w *topicsWorld) commit(r *taskRun, b *connect.Batch, n int) {
 		if !rec.Value.IsNull() {
 			out.Value = []byte("a value")
 		}
-		w.producer.Send(kafka.TopicPartition{Topic: rec.Topic, Partition: int32(crc32.ChecksumIEEE(key) % uint32(w.partitions))}, []kafka.Record{out})
+		w.producer.Send(kafka.TopicPartition{Topic: topic, Partition: int32(crc32.ChecksumIEEE(key) % uint32(w.partitions))}, []kafka.Record{out})
 	}
 	if err := w.producer.Flush(ctx); err != nil {
 		w.t.Fatal(err)
@@ -225,7 +239,7 @@ func TestTopicsOfAnotherConnector(t *testing.T) {
 		r := w.start()
 		w.rest(r, 0)
 		r.stop()
-		if got := r.warned(deletes.WarnMissing) != ""; got != want {
+		if got := r.warned(coverage.KindGap) != ""; got != want {
 			t.Errorf("there is a warning: %t, want %t", got, want)
 		}
 	}
@@ -236,5 +250,83 @@ func TestTopicsOfAnotherConnector(t *testing.T) {
 	w.rest(r, 0)
 	if n := w.deletes(w.topic("a"), `{"id":1}`); n != 1 {
 		t.Errorf("there are %d deletes, want 1", n)
+	}
+}
+
+// TestFirstSnapshotIntoASharedTopicIsInterrupted: the topic has the records of another shard, and the worker has
+// noted it for this connector before the crash.
+func TestFirstSnapshotIntoASharedTopicIsInterrupted(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, tableA, nil)
+	s.route()
+	s.then("")
+	s.stop()
+	s.props["topic.prefix"] += "2"
+	s.stored, s.earlier = connect.Value{}, nil
+	s.check()
+	s.eventually("there are rows, which are not committed", func() bool {
+		b := s.task.poll(50*time.Millisecond, 100)
+		if len(b.Records) == 0 {
+			s.commit(s.task, b, 0)
+		}
+		return len(b.Records) > 0
+	})
+	s.stop()
+	s.earlier = []string{s.routed}
+	s.then("")
+	s.has("a", "1=1 2=2", complete)
+}
+
+// TestOlderRecordsOfATableThatIsSelectedLater: a predecessor has captured more tables than the connector does at first.
+func TestOlderRecordsOfATableThatIsSelectedLater(t *testing.T) {
+	t.Parallel()
+	for _, routed := range []bool{false, true} {
+		s := newScene(t, tableA+"CREATE TABLE b (id int PRIMARY KEY, v int)", nil)
+		if routed {
+			s.route()
+		}
+		s.then("")
+		s.stop()
+		s.stored, s.props["table.include.list"] = connect.Value{}, "public.b"
+		s.then("DELETE FROM a WHERE id = 1")
+		s.stop()
+		s.props["table.include.list"] = "public.[ab]"
+		s.then("")
+		s.has("a", "1=1 2=2", incomplete, coverage.KindGap)
+		if advice := s.warns(coverage.KindGap, "public.a"); strings.Contains(advice, settings.KeyLostDeletes) == routed {
+			t.Errorf("with a router: %t; the advice is %s", routed, advice)
+		}
+	}
+}
+
+// TestDeletesThatAreNotWrittenLeaveAGap: slot.lost.deletes is set for a new snapshot, and does not do its work.
+func TestDeletesThatAreNotWrittenLeaveAGap(t *testing.T) {
+	t.Parallel()
+	for name, obstruct := range map[string]func(scene){
+		"it is turned off": func(s scene) {
+			s.check()
+			s.rest(s.task, 1)
+			s.stop()
+			s.props[settings.KeyLostDeletes] = "false"
+		},
+		"the key has changed": func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id, v)") },
+		"a statement selects the rows": func(s scene) {
+			s.props["snapshot.select.statement.overrides"], s.props["snapshot.select.statement.overrides.public.a"] = "public.a", "SELECT * FROM public.a"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newScene(t, tableA+"INSERT INTO a VALUES (3, 3)", map[string]string{"slot.lost.policy": settings.PolicyResnapshot, settings.KeyLostDeletes: "true"})
+			s.then("")
+			s.stop()
+			s.dropSlot()
+			s.exec("DELETE FROM a WHERE id = 1")
+			obstruct(s)
+			for range 2 { // the gap survives a restart
+				s.then("")
+				s.has("a", "1=1 2=2 3=3", incomplete, coverage.KindGap)
+				s.stop()
+			}
+		})
 	}
 }

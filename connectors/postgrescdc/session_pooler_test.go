@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"maps"
 	"net"
 	"regexp"
 	"strings"
@@ -29,11 +30,20 @@ func TestPoolerDropsStartupOptions(t *testing.T) {
 		}
 	}()
 	w.props["database.hostname"], w.props["database.port"], _ = net.SplitHostPort(l.Addr().String())
+	w.exec("CREATE TABLE beat (style text)")
+	maps.Copy(w.props, map[string]string{
+		"table.include.list": "public.a", "heartbeat.interval.ms": "50", "heartbeat.action.query": "INSERT INTO public.beat VALUES (current_setting('datestyle'))",
+	})
 	r := w.start()
 	defer r.stop()
-	r.until(1)
 	w.exec("INSERT INTO a SELECT 2, f, d FROM a")
-	r.until(2)
+	w.eventually("there are both rows and a heartbeat", func() bool {
+		looksOften(r)
+		return len(w.ofTopic("srv.public.a")) == 2 && w.scalar("SELECT count(*) > 0 FROM beat") == "t"
+	})
+	if got := w.scalar("SELECT min(style) FROM beat"); got != "ISO, YMD" {
+		t.Errorf("the session of heartbeats has the datestyle %s", got)
+	}
 	for _, record := range w.ofTopic("srv.public.a") {
 		if !strings.Contains(record, `"f":0.30000000000000004,"d":2}`) {
 			t.Errorf("the record is %s", record)

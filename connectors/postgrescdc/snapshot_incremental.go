@@ -68,6 +68,9 @@ func (t *task) advance(b *connect.Batch, it *stream.Item) bool {
 // TOASTed values.
 const maxRepeats = 100
 
+// warnValuesUnavailable is the kind of the warning that this was not enough.
+const warnValuesUnavailable = "snapshot_values_unavailable"
+
 // repeats reports whether a chunk should be read again for values that the stream did not send.
 func (t *task) repeats(w *snapshot.Chunk) bool {
 	if t.repeated.left != w.Pending {
@@ -77,7 +80,7 @@ func (t *task) repeats(w *snapshot.Chunk) bool {
 		return true
 	}
 	name := w.Pending.Tables[0].Name
-	t.warnings.Add("snapshot_values_unavailable", name, "rows of "+name+" kept changing without their TOASTed values during an incremental snapshot, "+
+	t.warnings.Add(warnValuesUnavailable, name, "rows of "+name+" kept changing without their TOASTed values during an incremental snapshot, "+
 		"so their records have unavailable.value.placeholder instead; set REPLICA IDENTITY FULL, or take a blocking snapshot", 1)
 	return false
 }

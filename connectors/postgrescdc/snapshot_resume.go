@@ -61,8 +61,9 @@ func (t *task) snapshotStored(b *connect.Batch) bool {
 }
 
 // startCommitted reports whether the committed offset has the start of the stream, or does not need to have it.
+// With a router it does: a start without an offset would take the records of other sources in a shared topic for its own.
 func (t *task) startCommitted() bool {
-	return !t.atLeastOnce || lsn(t.committedEnd.Load()) == t.emitter.Offset.End
+	return !t.atLeastOnce && (!t.s.Topics.Routed || t.dryRun) || lsn(t.committedEnd.Load()) == t.emitter.Offset.End
 }
 
 // divide separates the tables that can continue by key from those that are read from their beginning. Without

@@ -29,6 +29,8 @@ type startPoint struct {
 	// snapshot is nil if no tables need to be read; exported is then empty.
 	snapshot *snapshot.Reader
 	exported string
+	// older are the names of the tables whose topics had records before a start without an offset.
+	older []string
 }
 
 // begin decides how to start, from the stored offset, the slot and snapshot.mode.
@@ -104,8 +106,19 @@ func (t *task) checkOffset(ctx context.Context, conn, repl *pgconn.PgConn, store
 func (t *task) startOver(ctx context.Context, repl *pgconn.PgConn, srv server.Identity, was *offset.Offset, gap coverage.Gap) (*startPoint, error) {
 	v := t.checker.latest.Load()
 	var lacking *offset.Lacking
+	var older []string
 	if was == nil {
-		lacking = t.olderRecords(ctx, t.tablesToRead(v.Captured(), nil))
+		var err error
+		if older, err = t.olderRecords(ctx, v); err != nil {
+			return nil, err
+		}
+		gaps, named := map[string]string{}, v.ByName()
+		for _, name := range older {
+			if c := named[name]; c != nil && v.Reads(c) {
+				gaps[name] = coverage.GapStartedOver
+			}
+		}
+		lacking = lacking.With(nil, gaps)
 	} else {
 		lacking = was.Lacking
 		conn, err := t.openCatalog(ctx)
@@ -120,7 +133,7 @@ func (t *task) startOver(ctx context.Context, repl *pgconn.PgConn, srv server.Id
 	if err != nil {
 		return nil, err
 	}
-	start.offset.Inserts, start.offset.Lacking = v.Inserts(), t.lackingAfterSnapshot(v, lacking, gap)
+	start.offset.Inserts, start.offset.Lacking, start.older = v.Inserts(), t.lackingAfterSnapshot(v, lacking, gap), older
 	return start, nil
 }
 
@@ -203,7 +216,7 @@ func (t *task) beginSnapshot(ctx context.Context, repl *pgconn.PgConn, srv serve
 	if unfinished != nil {
 		p = *unfinished
 	} else if t.s.Slot.LostDeletes {
-		if p.Stale, err = deletes.MarkTopics(ctx, t.s, t.worker, t.warnings, wanted); err != nil {
+		if p.Stale, err = deletes.MarkTopics(ctx, t.s, t.worker, wanted); err != nil {
 			return nil, fmt.Errorf("read the topics of the tables for %s: %w", settings.KeyLostDeletes, err)
 		}
 	}
@@ -246,8 +259,11 @@ func (t *task) snapshotFailed(ctx context.Context, err error) error {
 	t.cancel()
 	t.wg.Wait()
 	t.queue.ClearError()
-	if err := t.resumeSnapshot(ctx); err != nil {
-		t.queue.Fail(err) // the next call handles it
+	if failed := t.resumeSnapshot(ctx); failed != nil {
+		if ctx.Err() != nil { // only this call of Poll has ended, while the slot waited for a transaction
+			failed, t.retrySnapshotAt = err, t.now()
+		}
+		t.queue.Fail(failed) // the next call handles it
 		return nil
 	}
 	t.catalogPauses.Reset()

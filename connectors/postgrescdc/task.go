@@ -77,6 +77,8 @@ type task struct {
 	setup setupWarnings
 	// worker holds the client properties of the worker's own cluster.
 	worker map[string]string
+	// earlierTopics is connect.SourceTaskContext.EarlierTopics; it may be nil.
+	earlierTopics func() []string
 	// atLeastOnce means that records are written without transactions. committedEnd is then the End of the latest
 	// committed offset, and announcedEnd that of the latest snapshot whose start was returned as a position.
 	atLeastOnce  bool
@@ -134,6 +136,7 @@ func (t *task) Start(ctx context.Context, c connect.SourceTaskContext) error {
 	s.Format.NullSettings = settings.NullSettings(c.Config.Raw(), c.Converters)
 	t.s, t.log, t.worker, t.warnings = s, c.Log, c.Kafka, c.Warnings
 	t.keys, t.atLeastOnce, t.identity, t.owner = c.KeyConverter, c.AtLeastOnce, c.Identity, c.Confirm
+	t.earlierTopics = c.EarlierTopics
 	if t.dryRun = c.DryRun; t.dryRun {
 		s.ForDryRun()
 		t.worker = nil
@@ -204,12 +207,13 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 		return err
 	}
 	defer unlock()
-	var v *coverage.Survey
-	if v, t.gap, err = t.checkAfter(ctx, conn, stored); err != nil {
+	repl, err := server.DialReplication(ctx, t.s) // first, so that a connector that cannot stream publishes nothing
+	if err != nil {
 		return err
 	}
-	repl, err := server.DialReplication(ctx, t.s)
-	if err != nil {
+	var v *coverage.Survey
+	if v, t.gap, err = t.checkAfter(ctx, conn, stored); err != nil {
+		postgres.CloseConn(repl)
 		return err
 	}
 	start, err := t.beginAt(ctx, conn, repl, v.Captured(), stored)
@@ -285,7 +289,9 @@ func (t *task) launch(ctx context.Context, repl *pgconn.PgConn, start *startPoin
 	t.chunkRequests, t.chunkReady = make(chan *snapshot.Chunk, 1), make(chan struct{}, 1)
 	t.lastHeartbeat = e.Now()
 	t.blocking = blockingSnapshots{requests: make(chan *snapshot.BlockingRun, 1), ready: make(chan struct{}, 1)}
-	t.findMissingDeletes(running)
+	if k := e.Offset.Stale; k != nil && (k.Repairs == nil || k.Written) {
+		t.searchDeletes(running, k)
+	}
 	t.wg.Go(func() { t.blocking.read(running) })
 	t.wg.Go(func() { t.watch(running) })
 	if t.s.Streams() && !t.dryRun {

@@ -36,6 +36,8 @@ type world struct {
 	// them.
 	kafka map[string]string
 	keys  connect.Converter
+	// earlier are the topics that the worker remembers of the connector and its predecessors.
+	earlier []string
 	// atLeastOnce means that the engine writes without transactions.
 	atLeastOnce bool
 	// identity is that of the task.
@@ -141,6 +143,7 @@ func (w *world) taskContext() connect.SourceTaskContext {
 	w.warnings = connect.NewWarnings(log)
 	return connect.SourceTaskContext{
 		Connector: "test", Config: w.config(), Log: log, Kafka: w.kafka, KeyConverter: w.keys, Warnings: w.warnings, AtLeastOnce: w.atLeastOnce, Identity: w.identity, Confirm: w.confirm,
+		EarlierTopics: func() []string { return w.earlier },
 		Offsets: func(context.Context, []connect.Value) ([]connect.Value, error) {
 			return []connect.Value{w.stored}, nil
 		},

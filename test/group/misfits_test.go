@@ -91,3 +91,44 @@ func TestSuspendedWorkerWithoutTransactions(t *testing.T) {
 		t.Errorf("the topic has %q", got)
 	}
 }
+
+// TestSuspendedCaptureWithoutTransactions suspends a worker to which the server has sent a change. When it wakes up, its
+// successor has written a newer one and advanced the slot: it must write neither the old row nor its old offset.
+func TestSuspendedCaptureWithoutTransactions(t *testing.T) {
+	t.Parallel()
+	pg := harness.SharedPostgres(t)
+	pg.Do("CREATE TABLE a (id int PRIMARY KEY, v text); INSERT INTO a VALUES (1, 'first')")
+	_, broker := harness.StartHost(t)
+	all := harness.Workers(t, broker, 2)
+	all[0].Start()
+	all[1].Start()
+	name := all[0].Name("shop")
+	config := pg.Source(name)
+	config["delivery"] = "at-least-once"
+	all[0].Create(name, config)
+	all[0].WaitCaptured(pg, name)
+	runs, other := owner(t, all[0], name, all)
+	sender := pg.WaitWalsender(0)
+	runs.Signal(syscall.SIGSTOP)
+	pg.Do("UPDATE a SET v = 'old'")
+	pg.WaitWalsender(sender)
+	pg.Do("UPDATE a SET v = 'new'")
+	pg.WaitConfirmed(pg.LSN())
+	runs.Signal(syscall.SIGCONT)
+	testkit.Eventually(t, "the worker is back", func() bool {
+		_, after, lost := strings.Cut(runs.Output(), "worker_group_session_lost")
+		return lost && strings.Contains(after, "worker group has assigned tasks")
+	})
+	other.Kill()
+	pg.Do("INSERT INTO a VALUES (2, 'last')")
+	runs.WaitCaptured(pg, name)
+	latest := ""
+	for _, r := range runs.Read(name + ".public.a") {
+		if r.Key == `{"id":1}` {
+			latest = r.Value
+		}
+	}
+	if !strings.Contains(latest, `"v":"new"`) {
+		t.Errorf("the latest record of the row is %s", latest)
+	}
+}

@@ -117,8 +117,15 @@ func TestDeletedConnectorLeavesItsSlotUntilItIsDropped(t *testing.T) {
 	s.Want(0, "connectd doctor", left...)
 	s.onServer("1 slots, 1 publications")
 
+	inserts := "SELECT count(*) FROM pg_publication WHERE pubname = '" + s.pg.Publication + "_inserts'"
+	if s.pg.One(inserts) != "1" {
+		t.Error("there is no publication of inserts")
+	}
 	s.Want(0, "connectd leftovers drop shop", "dropped the replication slot", "dropped the publication", "offsets reset")
 	s.onServer("0 slots, 0 publications")
+	if s.pg.One(inserts) != "0" {
+		t.Error("the publication of inserts is left")
+	}
 	s.Want(0, "connectd doctor", "warnings: 0")
 
 	s.create("shop", s.config)

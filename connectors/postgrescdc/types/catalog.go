@@ -53,9 +53,6 @@ func NewCatalog(all []Type) *Catalog {
 // Type returns a type by its OID, or nil if it is unknown.
 func (c *Catalog) Type(oid uint32) *Type { return c.types[oid] }
 
-// Len returns the number of types.
-func (c *Catalog) Len() int { return len(c.types) }
-
 // Queries of Load. Row types of tables are only included if a column uses them, since there may be
 // many.
 const (

@@ -17,7 +17,7 @@ import (
 func allPlans(tb testing.TB) []*ColumnPlan {
 	tb.Helper()
 	cat := testCatalog()
-	oids := make([]uint32, 0, cat.Len())
+	oids := make([]uint32, 0, len(cat.types))
 	for oid := range cat.types {
 		oids = append(oids, oid)
 	}

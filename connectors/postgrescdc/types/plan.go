@@ -61,7 +61,6 @@ type ColumnPlan struct {
 	notNull     bool
 	unavailable connect.Value
 	absent      connect.Value
-	fits        bool
 }
 
 // decoder decodes the values of one type. It copies what it needs of the input to the arena.
@@ -146,7 +145,7 @@ func (p *ColumnPlan) finish(col Column, r resolver, placeholder []byte) error {
 	}
 	p.Schema, p.Inexact = s, r.inexact(col)
 	p.form.decoder = p.form.bound(s)
-	p.unavailable, p.fits = unavailable(s, p.form, placeholder)
+	p.unavailable = unavailable(s, p.form, placeholder)
 	p.absent = p.absentValue(col, r)
 	if _, has := s.Default(); has {
 		return nil
@@ -156,7 +155,7 @@ func (p *ColumnPlan) finish(col Column, r resolver, placeholder []byte) error {
 			return fmt.Errorf("plan column %s of type %s: %w", col.Name, p.typeName, err)
 		}
 		p.form.decoder = p.form.bound(p.Schema)
-		p.unavailable, p.fits = unavailable(p.Schema, p.form, placeholder) // structs name their schema
+		p.unavailable = unavailable(p.Schema, p.form, placeholder) // structs name their schema
 		p.absent = p.zero(col, r)
 	}
 	return nil
@@ -236,6 +235,3 @@ func (p *ColumnPlan) Binary(a *connect.Arena, data []byte) (connect.Value, error
 // the form of the type, as in Debezium. Types that cannot represent it have null, or the zero value
 // if the column is NOT NULL. Consumers cannot distinguish it from an equal real value.
 func (p *ColumnPlan) Unavailable() connect.Value { return p.unavailable }
-
-// ShowsUnavailable reports whether Unavailable contains the placeholder.
-func (p *ColumnPlan) ShowsUnavailable() bool { return p.fits }

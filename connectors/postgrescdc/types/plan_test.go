@@ -181,39 +181,38 @@ func TestUnavailable(t *testing.T) {
 		name  string
 		oid   uint32
 		modes Modes
-		shows bool
 		want  string
 	}{
-		{"text", oidText, Modes{}, true, `"` + ph + `"`},
-		{"jsonb", oidJSONB, Modes{}, true, `"` + ph + `"`},
-		{"enum", oidTestEnum, Modes{}, true, `"` + ph + `"`},
-		{"bytea", oidBytea, Modes{}, true, `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`},
-		{"bytea in hex", oidBytea, Modes{Binary: "hex"}, true, `"` + ph + `"`},
-		{"other placeholder", oidText, Modes{Unavailable: "gone"}, true, `"gone"`},
-		{"placeholder of bytes", oidBytea, Modes{Unavailable: "hex:00ff"}, true, `"AP8="`},
-		{"placeholder of bytes in text", oidText, Modes{Unavailable: "hex:61ff"}, true, `"a` + "\ufffd" + `"`},
-		{"text[]", oidText + oidTestArrays, Modes{}, true, `["` + ph + `"]`},
-		{"bytea[]", oidBytea + oidTestArrays, Modes{}, true, `["X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="]`},
-		{"int[]", oidInt4 + oidTestArrays, Modes{}, true, codes},
-		{"bigint[]", oidInt8 + oidTestArrays, Modes{}, true, codes},
-		{"date[]", oidDate + oidTestArrays, Modes{}, true, codes},
-		{"date[] in Kafka's type", oidDate + oidTestArrays, Modes{Time: "connect"}, true, codes},
-		{"date[] as text", oidDate + oidTestArrays, Modes{Time: "isostring"}, true, `["` + ph + `"]`},
-		{"uuid[]", oidUUID + oidTestArrays, Modes{}, true, `["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]`},
-		{"int[] with codes of bytes", oidInt4 + oidTestArrays, Modes{Unavailable: "hex:00ff"}, true, "[0,-1]"},
-		{"hstore", oidTestHstore, Modes{}, true, `"{\"` + ph + `\":\"` + ph + `\"}"`},
-		{"hstore map", oidTestHstore, Modes{Hstore: "map"}, true, `{"` + ph + `":"` + ph + `"}`},
-		{"numeric", oidNumeric, Modes{}, false, "null"},
-		{"numeric as text", oidNumeric, Modes{Decimal: "string"}, true, `"` + ph + `"`},
-		{"float8[]", oidFloat8 + oidTestArrays, Modes{}, false, "null"},
-		{"polygon", oidPolygon, Modes{}, false, "null"},
-		{"vector", oidTestVector, Modes{}, false, "null"},
-		{"bits", oidVarbit, Modes{}, false, "null"},
+		{"text", oidText, Modes{}, `"` + ph + `"`},
+		{"jsonb", oidJSONB, Modes{}, `"` + ph + `"`},
+		{"enum", oidTestEnum, Modes{}, `"` + ph + `"`},
+		{"bytea", oidBytea, Modes{}, `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`},
+		{"bytea in hex", oidBytea, Modes{Binary: "hex"}, `"` + ph + `"`},
+		{"other placeholder", oidText, Modes{Unavailable: "gone"}, `"gone"`},
+		{"placeholder of bytes", oidBytea, Modes{Unavailable: "hex:00ff"}, `"AP8="`},
+		{"placeholder of bytes in text", oidText, Modes{Unavailable: "hex:61ff"}, `"a` + "\ufffd" + `"`},
+		{"text[]", oidText + oidTestArrays, Modes{}, `["` + ph + `"]`},
+		{"bytea[]", oidBytea + oidTestArrays, Modes{}, `["X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="]`},
+		{"int[]", oidInt4 + oidTestArrays, Modes{}, codes},
+		{"bigint[]", oidInt8 + oidTestArrays, Modes{}, codes},
+		{"date[]", oidDate + oidTestArrays, Modes{}, codes},
+		{"date[] in Kafka's type", oidDate + oidTestArrays, Modes{Time: "connect"}, codes},
+		{"date[] as text", oidDate + oidTestArrays, Modes{Time: "isostring"}, `["` + ph + `"]`},
+		{"uuid[]", oidUUID + oidTestArrays, Modes{}, `["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]`},
+		{"int[] with codes of bytes", oidInt4 + oidTestArrays, Modes{Unavailable: "hex:00ff"}, "[0,-1]"},
+		{"hstore", oidTestHstore, Modes{}, `"{\"` + ph + `\":\"` + ph + `\"}"`},
+		{"hstore map", oidTestHstore, Modes{Hstore: "map"}, `{"` + ph + `":"` + ph + `"}`},
+		{"numeric", oidNumeric, Modes{}, "null"},
+		{"numeric as text", oidNumeric, Modes{Decimal: "string"}, `"` + ph + `"`},
+		{"float8[]", oidFloat8 + oidTestArrays, Modes{}, "null"},
+		{"polygon", oidPolygon, Modes{}, "null"},
+		{"vector", oidTestVector, Modes{}, "null"},
+		{"bits", oidVarbit, Modes{}, "null"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := mustPlan(t, Column{Type: c.oid, TypMod: noMod}, c.modes)
-			if got := shown(p.Unavailable(), nil); got != c.want || p.ShowsUnavailable() != c.shows {
-				t.Errorf("placeholder is %s (shown: %t), want %s", got, p.ShowsUnavailable(), c.want)
+			if got := shown(p.Unavailable(), nil); got != c.want {
+				t.Errorf("placeholder is %s, want %s", got, c.want)
 			}
 			required := mustPlan(t, Column{Type: c.oid, TypMod: noMod, NotNull: true}, c.modes)
 			for _, p := range []*ColumnPlan{p, required} {

@@ -10,30 +10,30 @@ import (
 	"github.com/connectd/connectd/internal/java/javahash"
 )
 
-// unavailable returns the placeholder for a schema, and whether it contains the configured bytes.
+// unavailable returns the placeholder for a schema, or null or its zero value if it cannot hold one.
 // The value is shared by all records and must not be changed.
-func unavailable(s *connect.Schema, f form, placeholder []byte) (connect.Value, bool) {
+func unavailable(s *connect.Schema, f form, placeholder []byte) connect.Value {
 	switch {
 	case s.Type() == connect.TypeMap:
 		text := placeholderText(placeholder)
-		return connect.Map([]connect.MapEntry{{Key: text, Value: text}}), true
+		return connect.Map([]connect.MapEntry{{Key: text, Value: text}})
 	case isHstoreJSON(f):
 		var a connect.Arena
 		text := placeholderText(placeholder)
-		return connect.Clone(hstoreJSON(&a, []connect.MapEntry{{Key: text, Value: text}})), true
+		return connect.Clone(hstoreJSON(&a, []connect.MapEntry{{Key: text, Value: text}}))
 	case s.Type() == connect.TypeArray && s.Name() == "":
 		if v, ok := unavailableArray(s.Elem(), f, placeholder); ok {
-			return v, true
+			return v
 		}
 	default:
 		if v, ok := unavailableScalar(s, placeholder); ok {
-			return v, true
+			return v
 		}
 	}
 	if s.Optional() {
-		return connect.Null(), false
+		return connect.Null()
 	}
-	return zeroOf(s), false
+	return zeroOf(s)
 }
 
 func isHstoreJSON(f form) bool {

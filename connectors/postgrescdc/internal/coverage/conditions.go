@@ -36,8 +36,6 @@ type Condition struct {
 	What, Why string
 	// SQL fixes it; "" where SQL cannot.
 	SQL string
-	// Holders are the OIDs of the tables that SQL alters.
-	Holders []uint32
 	// Key is the setting at fault; "" for none.
 	Key string
 }
@@ -163,7 +161,7 @@ func (v *Survey) withoutIdentity(name postgres.TableName, holders []*relation, w
 		if refusal := v.refusals[r.ID]; refusal != "" {
 			c.Why = why + " (" + refusal + ")"
 		}
-		sql, c.Holders = append(sql, r.identitySQL()), append(c.Holders, r.ID)
+		sql = append(sql, r.identitySQL())
 	}
 	c.SQL = strings.Join(sql, "\n")
 	return c

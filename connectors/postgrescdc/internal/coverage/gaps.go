@@ -36,10 +36,10 @@ var gapCauses = map[Gap]string{
 	GapTruncated:    "the table or one of its partitions was truncated, and no record says so (see skipped.operations)",
 	GapRenamed:      "the table was changed while it had another name",
 	GapSlotLost:     "the stream could not continue, and a new snapshot was taken",
-	GapStartedOver:  "a new snapshot was taken although the topic has records, because there is no offset to continue from or snapshot.mode is always",
+	GapStartedOver:  "a new snapshot was taken although the topic has records of an earlier run or connector, because there is no offset to continue from or snapshot.mode is always",
 	GapAltered:      "the options of the publication were set between two checks and are the same again, so operations may have been left out meanwhile",
 	GapRepeated:     "a snapshot has repeated rows, and nothing identifies them without a key",
-	GapUnrepairable: "not all deleted rows can be found in the topic, since it has lost its first records or has records with other keys",
+	GapUnrepairable: "not all deleted rows can be found in the topic, since it has lost its first records, which cleanup.policy=compact would keep, or has records with other keys",
 }
 
 // GapCondition describes the gap of a table.
@@ -49,7 +49,7 @@ func (v *Survey) GapCondition(t *Table, gap Gap) Condition {
 	switch {
 	case !t.Keyed():
 		c.Why += "Without a primary key, rows may also be repeated or out of date. Load the table again in the systems that consume the topic"
-	case gap == GapUnrepairable || !v.Reads(t):
+	case gap == GapUnrepairable || !v.CanFindDeletes(t):
 		c.Why += "Correct these rows in the systems that consume the topic"
 	case v.s.Slot.LostDeletes:
 		c.Why += "The connector reads the table again and writes the missing deletes as soon as it can"
@@ -75,6 +75,12 @@ func (v *Survey) Reads(t *Table) bool {
 	s, n := v.s, t.Name
 	wanted := s.Snapshot.Mode != settings.SnapshotNoData && (s.Snapshot.Mode != settings.SnapshotConfigured || s.Snapshot.Data)
 	return wanted && s.Filter.Snapshot(n.Schema, n.Table) && !s.Filter.Signals(n.Schema, n.Table)
+}
+
+// CanFindDeletes reports whether slot.lost.deletes can find the deleted rows of a table in its topic.
+func (v *Survey) CanFindDeletes(t *Table) bool {
+	_, custom := v.s.Statement(t.Name.Schema, t.Name.Table)
+	return t.Keyed() && v.Reads(t) && !custom && !v.s.Topics.Routed
 }
 
 // InChunks reports whether the rows of a table can be read while the stream continues.

@@ -58,11 +58,25 @@ const maxAttempts = 10
 func (p *Publisher) Check(ctx context.Context, conn *pgx.Conn, turn Turn) (*Survey, error) {
 	for try := 0; ; try++ {
 		c := check{Publisher: p, Turn: turn, conn: conn, refusals: map[uint32]string{}}
-		err := c.run(ctx)
+		// In this order the server never has a reason to refuse a statement of the application.
+		err := c.run(ctx, c.createMain, c.createInserts, c.withdrawFirst, c.extend, c.setIdentities, c.withdraw, c.add, c.remove)
 		if !server.AlteredByOthers(err) || try == maxAttempts {
 			return c.v, err
 		}
 	}
+}
+
+// Withdraw is the part of Check that protects the application, for the time in which there is no task. It alters only a
+// publication that has the comment of connectors. The ledger of the next task shows what its stream has missed.
+func (p *Publisher) Withdraw(ctx context.Context, conn *pgx.Conn) (*Survey, error) {
+	c := check{Publisher: p, Turn: Turn{AnyInserts: true}, conn: conn, refusals: map[uint32]string{}}
+	err := c.run(ctx, func(ctx context.Context) error {
+		if c.v.main == nil || !c.v.main.Marked() {
+			return nil
+		}
+		return c.withdraw(ctx)
+	})
+	return c.v, err
 }
 
 // check is one attempt of Check.
@@ -77,10 +91,10 @@ type check struct {
 	locked   int
 }
 
-// run alters in an order in which the server never has a reason to refuse a statement of the application.
-func (c *check) run(ctx context.Context) (err error) {
+// run gives each step a survey of what the steps before it have left.
+func (c *check) run(ctx context.Context, steps ...func(context.Context) error) (err error) {
 	c.altered = true
-	for _, step := range []func(context.Context) error{nil, c.createMain, c.createInserts, c.withdrawFirst, c.extend, c.setIdentities, c.withdraw, c.add, c.remove} {
+	for _, step := range slices.Insert(steps, 0, nil) {
 		if step != nil {
 			err = step(ctx)
 		}

@@ -208,6 +208,33 @@ func (v *Survey) identityRule(c *server.CapturedTable) *settings.IdentityRule {
 // Captured returns the tables that have a topic, sorted by name.
 func (v *Survey) Captured() []server.CapturedTable { return v.catalog.Captured() }
 
+// Facts are what a survey knows about a table. Owned, Immediate and Stored are false unless it is captured or published.
+type Facts struct {
+	*server.CapturedTable
+	// Root is the topmost table that it is a partition of; nil for none.
+	Root *server.CapturedTable
+	// Owned reports that the user counts as its owner.
+	Owned bool
+	// Immediate reports a primary key that is not deferrable, and so can be the replica identity. Stored reports stored
+	// generated columns in the replica identity, from version 18 on.
+	Immediate, Stored bool
+}
+
+// Facts returns those of all tables that filters could select, sorted by name.
+func (v *Survey) Facts() (out []Facts) {
+	for _, c := range v.catalog.All {
+		f := Facts{CapturedTable: c}
+		if above := v.catalog.Ancestors(c); c.Leaf && len(above) > 0 {
+			f.Root = above[len(above)-1]
+		}
+		if r := v.relations[c.ID]; r != nil {
+			f.Owned, f.Immediate, f.Stored = r.Owned, r.Immediate, r.Stored
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
 // ViaRoot reports whether changes of partitions are published as those of their root.
 func (v *Survey) ViaRoot() bool { return v.catalog.ViaRoot }
 

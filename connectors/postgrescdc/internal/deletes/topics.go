@@ -8,12 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
-	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
@@ -35,9 +34,9 @@ type Rows struct {
 
 // Finder finds keys without a row in the topics of tables.
 type Finder struct {
-	s        *settings.Settings
-	warnings *connect.Warnings
-	schemas  *table.EnvelopeSchemas
+	s       *settings.Settings
+	log     *slog.Logger
+	schemas *table.EnvelopeSchemas
 	// worker are the client properties of the worker's own cluster.
 	worker  map[string]string
 	keys    *offset.StaleKeys
@@ -57,8 +56,8 @@ const (
 
 // NewFinder returns a finder for the tables that keys names. worker are the client properties of the
 // worker's own cluster.
-func NewFinder(s *settings.Settings, warnings *connect.Warnings, sc *table.EnvelopeSchemas, worker map[string]string, keys *offset.StaleKeys) *Finder {
-	return &Finder{s: s, warnings: warnings, schemas: sc, worker: worker, keys: keys, started: make(chan struct{}), Found: make(chan Rows, 1)}
+func NewFinder(s *settings.Settings, log *slog.Logger, sc *table.EnvelopeSchemas, worker map[string]string, keys *offset.StaleKeys) *Finder {
+	return &Finder{s: s, log: log, schemas: sc, worker: worker, keys: keys, started: make(chan struct{}), Found: make(chan Rows, 1)}
 }
 
 // Start lets Run read the topics. It must be called only once.
@@ -74,10 +73,11 @@ func (f *Finder) Run(ctx context.Context) {
 	}
 }
 
-// Doubt warns that not all deletes can be written to a topic. It may be called from any goroutine.
-func (f *Finder) Doubt(topic, message string) {
-	f.doubted.Store(topic, true)
-	f.warnings.Add(WarnMissing, topic, message, 1)
+// Doubt notes that not all deletes can be written to a topic. It may be called from any goroutine.
+func (f *Finder) Doubt(topic, why string) {
+	if _, known := f.doubted.Swap(topic, true); !known {
+		f.log.Info("not all missing deletes can be found", "topic", topic, "reason", why)
+	}
 }
 
 // Doubts reports whether Doubt was called for a topic.
@@ -110,9 +110,9 @@ func openCluster(ctx context.Context, s *settings.Settings, worker map[string]st
 }
 
 // MarkTopics returns the end offsets of the tables' topics, except for empty topics. Tables with
-// snapshot.select.statement.overrides are left out with a warning, because all rows that the statement does
+// snapshot.select.statement.overrides are left out, because all rows that the statement does
 // not select would count as deleted.
-func MarkTopics(ctx context.Context, s *settings.Settings, worker map[string]string, warnings *connect.Warnings, tables []server.CapturedTable) (*offset.StaleKeys, error) {
+func MarkTopics(ctx context.Context, s *settings.Settings, worker map[string]string, tables []server.CapturedTable) (*offset.StaleKeys, error) {
 	cluster, err := openCluster(ctx, s, worker)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,6 @@ func MarkTopics(ctx context.Context, s *settings.Settings, worker map[string]str
 			continue
 		}
 		if _, custom := s.Statement(c.Name.Schema, c.Name.Table); custom {
-			warnings.Add(WarnMissing, topic, "snapshot.select.statement.overrides selects the rows of "+c.Name.String()+"; deleted rows cannot be distinguished from rows it does not select, so no deletes are written for them", 1)
 			continue
 		}
 		if _, shared := k.Before[topic]; shared {
@@ -159,7 +158,7 @@ func markTopic(ctx context.Context, cluster *kafka.Cluster, name string) (offset
 	if err != nil {
 		return offset.TopicMark{}, err
 	}
-	at, err := cluster.ListOffsets(ctx, name, partitionsOf(topic), kafka.Latest, kafka.ReadUncommitted)
+	at, err := cluster.ListOffsets(ctx, name, partitions(int(topic.Partitions)), kafka.Latest, kafka.ReadUncommitted)
 	mark := offset.TopicMark{ID: topic.ID[:], Ends: make([]int64, topic.Partitions)}
 	for p, end := range at {
 		mark.Ends[p] = end
@@ -167,8 +166,8 @@ func markTopic(ctx context.Context, cluster *kafka.Cluster, name string) (offset
 	return mark, err
 }
 
-func partitionsOf(t kafka.Topic) []int32 {
-	ps := make([]int32, t.Partitions)
+func partitions(n int) []int32 {
+	ps := make([]int32, n)
 	for p := range ps {
 		ps[p] = int32(p)
 	}
@@ -191,7 +190,7 @@ func (f *Finder) read(ctx context.Context) error {
 	f.seed = maphash.MakeSeed()
 	for _, name := range slices.Sorted(maps.Keys(f.keys.Before)) {
 		if plans[name] == nil {
-			f.Doubt(name, "the table of this topic has no key or no longer exists; no deletes are written for rows that were deleted while the connector was not streaming")
+			f.Doubt(name, "the table of this topic has no key or no longer exists")
 			continue
 		}
 		if err := f.topic(ctx, cluster, plans[name], f.keys.Before[name]); err != nil {
@@ -249,14 +248,14 @@ func (f *Finder) topic(ctx context.Context, cluster *kafka.Cluster, plan *table.
 	if err != nil {
 		return err
 	}
-	ps := partitionsOf(topic)
+	ps := partitions(int(topic.Partitions))
 	starts, err := cluster.ListOffsets(ctx, plan.Topic, ps, kafka.Earliest, kafka.ReadUncommitted)
 	if err != nil {
 		return err
 	}
 	for p := range mark.Ends {
 		if starts[int32(p)] > 0 {
-			f.Doubt(plan.Topic, "the topic no longer has its first records; deletes may be missing for rows that were deleted while the connector was not streaming. Set cleanup.policy=compact, which keeps the latest record of each key")
+			f.Doubt(plan.Topic, "the topic no longer has its first records")
 			break
 		}
 	}
@@ -275,7 +274,7 @@ func (f *Finder) readShard(ctx context.Context, cluster *kafka.Cluster, plan *ta
 	}
 	_, err := cluster.Replay(ctx, plan.Topic, ps, nil, func(p int32, rec *kafka.Record) error {
 		if rec.Key == nil && !f.Doubts(plan.Topic) {
-			f.Doubt(plan.Topic, "the topic has records without a key, of truncates or from before its table had one; no deletes are written for rows among them")
+			f.Doubt(plan.Topic, "the topic has records without a key, of truncates or from before its table had one")
 		}
 		if rec.Key == nil || maphash.Bytes(f.seed, rec.Key)&(1<<bits-1) != low {
 			return nil
@@ -353,38 +352,3 @@ func (k *keyStates) stale() [][]byte {
 // maxOffsetBytes limits the size of offset.StaleKeys, which is part of each source offset during the
 // snapshot.
 const maxOffsetBytes = 256 << 10
-
-// WarnMissing is the kind of warnings about deleted rows that remain in topics.
-const WarnMissing = "deletes_missing"
-
-// haveRecordsTimeout limits WithRecords, which runs when the task starts.
-const haveRecordsTimeout = 10 * time.Second
-
-// errRecordFound stops reading a topic at its first record.
-var errRecordFound = errors.New("record found")
-
-// WithRecords returns the names of the tables whose topics have a committed record, as far as the cluster responds in time.
-func WithRecords(ctx context.Context, s *settings.Settings, worker map[string]string, tables []server.CapturedTable) (names []string) {
-	ctx, cancel := context.WithTimeout(ctx, haveRecordsTimeout)
-	defer cancel()
-	cluster, err := openCluster(ctx, s, worker)
-	if err != nil {
-		return nil
-	}
-	defer cluster.Close()
-	existing, _ := cluster.Topics(ctx)
-	for _, c := range tables {
-		topic := s.TopicOf(c.Name)
-		if _, found := slices.BinarySearch(existing, topic); !found {
-			continue
-		}
-		of, err := cluster.Topic(ctx, topic)
-		if err == nil {
-			_, err = cluster.Replay(ctx, topic, partitionsOf(of), nil, func(int32, *kafka.Record) error { return errRecordFound })
-		}
-		if errors.Is(err, errRecordFound) {
-			names = append(names, c.Name.String())
-		}
-	}
-	return names
-}

@@ -106,7 +106,6 @@ const (
 	sourceTable      = 10
 	sourceTxID       = 11
 	sourceLSN        = 12
-	sourceXmin       = 13
 	sourceOrigin     = 14
 	sourceOriginLSN  = 15
 )

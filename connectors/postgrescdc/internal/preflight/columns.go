@@ -17,10 +17,10 @@ import (
 func (p *inspection) checkNames() {
 	byTopic, byCase := map[string][]string{}, map[string][]string{}
 	p.captured(func(t *tableFacts) {
-		topic := p.s.TopicOf(t.name())
-		byTopic[topic] = append(byTopic[topic], t.name().String())
-		folded := strings.ToLower(t.name().String())
-		byCase[folded] = append(byCase[folded], t.name().String())
+		topic := p.s.TopicOf(t.Name)
+		byTopic[topic] = append(byTopic[topic], t.Name.String())
+		folded := strings.ToLower(t.Name.String())
+		byCase[folded] = append(byCase[folded], t.Name.String())
 		p.checkFieldNames(t)
 	})
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
@@ -38,14 +38,14 @@ func (p *inspection) checkNames() {
 func (p *inspection) checkFieldNames(t *tableFacts) {
 	fields := map[string][]string{}
 	for _, c := range t.Columns {
-		if p.s.Filter.Column(t.Schema, t.Name, c.Name) {
+		if p.s.Filter.Column(t.Name.Schema, t.Name.Table, c.Name) {
 			field := p.s.Format.FieldNames.FieldName(c.Name)
 			fields[field] = append(fields[field], c.Name)
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
 		if names := fields[field]; len(names) > 1 {
-			p.clash("columns of "+t.name().String()+" share the field "+field+": "+server.Listed(names),
+			p.clash("columns of "+t.Name.String()+" share the field "+field+": "+server.Listed(names),
 				"the field names of a record must be unique; use field.name.adjustment.mode=avro_unicode, or exclude a column with column.exclude.list", "")
 		}
 	}
@@ -72,10 +72,10 @@ func (p *inspection) checkGenerated() {
 	sql := ""
 	p.captured(func(t *tableFacts) {
 		for _, c := range t.Columns {
-			if c.Generated == "" || !p.s.Filter.Column(t.Schema, t.Name, c.Name) || p.publishes(t, c) {
+			if c.Generated == "" || !p.s.Filter.Column(t.Name.Schema, t.Name.Table, c.Name) || p.publishes(t, c) {
 				continue
 			}
-			missing = append(missing, t.name().String()+"."+c.Name)
+			missing = append(missing, t.Name.String()+"."+c.Name)
 			if c.Generated == "s" && p.server.Version >= 180000 {
 				sql = "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name) + " SET (publish_generated_columns = stored);"
 			}
@@ -98,19 +98,19 @@ func (p *inspection) publishes(t *tableFacts, c columnFacts) bool {
 func (p *inspection) checkMask(rule *settings.ColumnRule) {
 	var keys, types []string
 	p.captured(func(t *tableFacts) {
-		key := p.s.Filter.KeyColumns(t.Schema, t.Name, t.columnNames())
+		key := p.s.Filter.KeyColumns(t.Name.Schema, t.Name.Table, t.columnNames())
 		if len(key) == 0 {
-			key = t.Primary
+			key = t.PrimaryKey
 		}
 		for _, c := range t.Columns {
-			name := t.name().String() + "." + c.Name
+			name := t.Name.String() + "." + c.Name
 			if !rule.Columns.Match(name) {
 				continue
 			}
 			if slices.Contains(key, c.Name) {
 				keys = append(keys, name)
 			}
-			if rule.Length < 0 && !settings.Maskable(c.Type) && p.s.Filter.Column(t.Schema, t.Name, c.Name) {
+			if rule.Length < 0 && !settings.Maskable(c.Type) && p.s.Filter.Column(t.Name.Schema, t.Name.Table, c.Name) {
 				types = append(types, fmt.Sprintf("%s (%s)", name, c.Type))
 			}
 		}

@@ -3,7 +3,6 @@
 package preflight
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
@@ -22,8 +21,8 @@ func (p *inspection) checkCoverage() {
 			order = append(order, g)
 		}
 		subjects[g] = append(subjects[g], c.Subject)
-		if fix := p.fixOf(c); fix != "" {
-			sql[g] = append(sql[g], fix)
+		if c.SQL != "" {
+			sql[g] = append(sql[g], c.SQL)
 		}
 	}
 	for _, g := range order {
@@ -33,18 +32,4 @@ func (p *inspection) checkCoverage() {
 			p.findings = append(p.findings, f)
 		}
 	}
-}
-
-// fixOf returns the SQL of a condition. For replica identities the inspection knows more, such as other publications.
-func (p *inspection) fixOf(c coverage.Condition) string {
-	if c.Kind != coverage.KindNoIdentity || p.start != nil {
-		return c.SQL
-	}
-	var sql []string
-	for _, t := range p.tables {
-		if slices.Contains(c.Holders, t.OID) {
-			sql = append(sql, p.identitySQL(t))
-		}
-	}
-	return strings.Join(sql, "\n")
 }

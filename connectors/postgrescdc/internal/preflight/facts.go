@@ -5,7 +5,7 @@ package preflight
 import (
 	"context"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -118,53 +118,45 @@ func (p *inspection) loadPublication(ctx context.Context, conn *pgx.Conn) (err e
 	if p.survey, err = coverage.Take(ctx, p.s, conn); err != nil {
 		return err
 	}
+	before := p.survey.Facts()
 	p.createSQL = p.survey.AsStarted()
+	for _, f := range before {
+		p.tables = append(p.tables, &tableFacts{Facts: f, Published: p.survey.Publishes(f.ID) != 0})
+	}
 	return nil
 }
 
-// tableFacts describes a table or a partitioned table.
+// tableFacts adds privileges, columns and keys to what the survey knows about a table. Only selected or published tables have them.
 type tableFacts struct {
-	OID               uint32
-	Schema, Name      string
-	Kind, Persistence string // relkind, relpersistence
-	Leaf              bool   // whether it is a partition
-	Root              uint32 // the OID of its partition root, 0 for none
-	Identity          string // relreplident: d, n, f, i
-	Owned             bool   // whether the user counts as owner
-	MayUse, MayRead   bool   // USAGE on the schema, SELECT on the table
-	Hidden            bool   // whether row security would hide rows from the user
-	Policies          []string
-	Toasted           bool // whether its TOAST table has rows
-	Primary           []string
-	Deferrable        bool     // whether the primary key is deferrable, and so cannot be the replica identity
-	IdentityIndex     []string // columns of the index that is the replica identity
-	Candidate         string   // a unique index that could be the replica identity, "" for none
-	CandidateColumns  []string
-	Published         bool // whether it is in the publication once the task has started
-	ColumnList        []string
-	FilterColumns     []string // columns that the row filter uses
-	Columns           []columnFacts
+	coverage.Facts  `db:"-"`
+	OID             uint32
+	Published       bool // whether it is in the publication once the task has started
+	MayUse, MayRead bool // USAGE on the schema, SELECT on the table
+	Hidden          bool // whether row security would hide rows from the user
+	Policies        []string
+	Toasted         bool // whether its TOAST table has rows
+	PrimaryKey      []string
+	IdentityIndex   []string // columns of the index that is the replica identity, or that wanted names
+	ColumnList      []string
+	FilterColumns   []string // columns that the row filter uses
+	Columns         []columnFacts
 
-	Captured bool                  // whether the filters match it
-	wanted   settings.IdentityRule // from replica.identity.autoset.values
+	wanted settings.IdentityRule // from replica.identity.autoset.values
 }
 
 type columnFacts struct {
+	OID        uint32 // of the table
 	Name, Type string
 	Readable   bool   // SELECT on the column
 	Generated  string // attgenerated, from version 12 on: s is stored, v virtual, "" neither
 }
 
-func (t *tableFacts) name() postgres.TableName {
-	return postgres.TableName{Schema: t.Schema, Table: t.Name}
-}
-
 // hidden names the table and the row security policies that hide rows of it.
 func (t *tableFacts) hidden() string {
 	if len(t.Policies) == 0 {
-		return t.name().String() + " (no policy lets any through)"
+		return t.Name.String() + " (no policy lets any through)"
 	}
-	return t.name().String() + " (by " + server.Listed(t.Policies) + ")"
+	return t.Name.String() + " (by " + server.Listed(t.Policies) + ")"
 }
 
 func (t *tableFacts) columnNames() []string {
@@ -179,35 +171,26 @@ func (t *tableFacts) columnNames() []string {
 const indexColumns = `(SELECT array_agg(a.attname::text ORDER BY k.n) FROM unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, n)
  JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum WHERE k.n <= i.indnkeyatts)`
 
-const catalogSQL = `SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, c.relkind::text AS kind, c.relpersistence::text AS persistence,
- c.relispartition AS leaf, %[2]s AS root, c.relreplident::text AS identity, pg_catalog.pg_has_role(c.relowner, 'USAGE') AS owned,
- coalesce(pg_catalog.has_schema_privilege(n.oid, 'USAGE'), true) AS may_use, coalesce(pg_catalog.has_table_privilege(c.oid, 'SELECT'), true) AS may_read,
+// catalogSQL describes the tables with the OIDs $1. $2 has for each the index that is to become its replica identity.
+const catalogSQL = `SELECT c.oid AS oid,
+ coalesce(pg_catalog.has_schema_privilege(c.relnamespace, 'USAGE'), true) AS may_use, coalesce(pg_catalog.has_table_privilege(c.oid, 'SELECT'), true) AS may_read,
  pg_catalog.row_security_active(c.oid) AS hidden,
  (SELECT array_agg(y.polname::text ORDER BY y.polname) FROM pg_catalog.pg_policy y WHERE y.polrelid = c.oid) AS policies,
  c.reltoastrelid <> 0 AND coalesce(pg_catalog.pg_relation_size(c.reltoastrelid), 0) > 0 AS toasted,
- (SELECT ` + indexColumns + ` FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indisprimary) AS primary,
- EXISTS (SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indisprimary AND NOT i.indimmediate) AS deferrable,
- (SELECT ` + indexColumns + ` FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indisreplident) AS identity_index,
- coalesce(u.name, '') AS candidate, u.columns AS candidate_columns, coalesce(r.there, false) AS published, r.list AS column_list, r.filter AS filter_columns
- FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
- LEFT JOIN LATERAL (SELECT x.relname::text AS name, ` + indexColumns + ` AS columns
-  FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class x ON x.oid = i.indexrelid
-  WHERE i.indrelid = c.oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL
-  AND NOT EXISTS (SELECT FROM unnest(i.indkey::int2[]) k JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k WHERE NOT a.attnotnull)
-  ORDER BY i.indisprimary DESC, x.relname LIMIT 1) u ON true
- LEFT JOIN LATERAL (%[1]s) r ON true
- WHERE c.relkind IN ('r', 'p') AND c.relpersistence IN ('p', 'u') AND n.nspname <> ALL ('{pg_catalog,information_schema,pg_toast}')
- ORDER BY n.nspname COLLATE "C", c.relname COLLATE "C"`
+ (SELECT ` + indexColumns + ` FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indisprimary) AS primary_key,
+ (SELECT ` + indexColumns + ` FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class x ON x.oid = i.indexrelid
+  WHERE i.indrelid = c.oid AND (x.relname = w.index OR w.index = '' AND i.indisreplident)) AS identity_index,
+ r.list AS column_list, r.filter AS filter_columns
+ FROM unnest($1::oid[], $2::text[]) w(id, index) JOIN pg_catalog.pg_class c ON c.oid = w.id LEFT JOIN LATERAL (%s) r ON true`
 
 // The columns of a row filter are parsed from its expression tree: the server offers no other way.
-const publishedSQL15 = `SELECT true AS there, (SELECT array_agg(a.attname::text ORDER BY a.attnum) FROM pg_catalog.pg_attribute a
+const publishedSQL15 = `SELECT (SELECT array_agg(a.attname::text ORDER BY a.attnum) FROM pg_catalog.pg_attribute a
  WHERE a.attrelid = c.oid AND a.attnum = ANY (pr.prattrs::int2[])) AS list,
  (SELECT array_agg(DISTINCT a.attname::text) FROM pg_catalog.regexp_matches(pr.prqual::text, ':varattno (\d+)', 'g') m
   JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = m[1]::int2) AS filter
  FROM pg_catalog.pg_publication_rel pr JOIN pg_catalog.pg_publication p ON p.oid = pr.prpubid WHERE pr.prrelid = c.oid AND p.pubname = `
 
-const publishedSQL = `SELECT true AS there, NULL::text[] AS list, NULL::text[] AS filter
- FROM pg_catalog.pg_publication_rel pr JOIN pg_catalog.pg_publication p ON p.oid = pr.prpubid WHERE pr.prrelid = c.oid AND p.pubname = `
+const publishedSQL = `SELECT NULL::text[] AS list, NULL::text[] AS filter`
 
 const columnsSQL = `SELECT a.attrelid AS oid, a.attname::text AS name, t.typname::text AS type,
  coalesce(pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'SELECT'), true) AS readable,
@@ -215,59 +198,38 @@ const columnsSQL = `SELECT a.attrelid AS oid, a.attname::text AS name, t.typname
  JOIN pg_catalog.pg_type t ON t.oid = a.atttypid WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attrelid = ANY ($1) ORDER BY a.attrelid, a.attnum`
 
 func (p *inspection) loadTables(ctx context.Context, conn *pgx.Conn) error {
-	published, root := publishedSQL, "0::oid"
-	if p.server.Version >= 150000 {
-		published = publishedSQL15
-	}
-	if p.server.Version >= 120000 {
-		root = "CASE WHEN c.relispartition THEN pg_catalog.pg_partition_root(c.oid)::oid ELSE 0::oid END"
-	}
-	name := postgres.QuoteLiteral(p.s.Publication.Name)
-	sql := fmt.Sprintf(catalogSQL, published+name, root)
-	if p.server.Version < 110000 {
-		sql = strings.ReplaceAll(sql, "indnkeyatts", "indnatts")
-	}
-	tables, err := postgres.Many[tableFacts](ctx, conn, sql)
-	if err != nil {
-		return err
-	}
-	for i := range tables {
-		t := &tables[i]
-		t.Published = p.survey.Publishes(t.OID) != 0
-		t.Captured = p.s.Filter.Table(t.Schema, t.Name)
-		if rule, err := p.s.Publication.Identity(t.Schema, t.Name); err != nil {
+	ids, indexes, byOID := []uint32{}, []string{}, map[uint32]*tableFacts{}
+	for _, t := range p.tables {
+		if rule, err := p.s.Publication.Identity(t.Name.Schema, t.Name.Table); err != nil {
 			p.fatal(err.Error(), "the replica identity of the table cannot be determined", "")
 		} else if rule != nil {
 			t.wanted = *rule
 		}
-		p.tables = append(p.tables, t)
-	}
-	return p.loadColumns(ctx, conn)
-}
-
-func (p *inspection) loadColumns(ctx context.Context, conn *pgx.Conn) error {
-	byOID := map[uint32]*tableFacts{}
-	list := "{"
-	for _, t := range p.tables {
-		if !t.Captured {
-			continue
+		if t.Selected || t.Published {
+			ids, indexes, byOID[t.ID] = append(ids, t.ID), append(indexes, t.wanted.Index), t
 		}
-		if len(byOID) > 0 {
-			list += ","
-		}
-		byOID[t.OID] = t
-		list += strconv.FormatUint(uint64(t.OID), 10)
 	}
-	type row struct {
-		OID        uint32
-		Name, Type string
-		Readable   bool
-		Generated  string
+	published := publishedSQL
+	if p.server.Version >= 150000 {
+		published = publishedSQL15 + postgres.QuoteLiteral(p.s.Publication.Name)
 	}
-	columns, err := postgres.Many[row](ctx, conn, columnsSQL, list+"}")
+	sql := fmt.Sprintf(catalogSQL, published)
+	if p.server.Version < 110000 {
+		sql = strings.ReplaceAll(sql, "indnkeyatts", "indnatts")
+	}
+	found, err := postgres.Many[tableFacts](ctx, conn, sql, ids, indexes)
+	if err != nil {
+		return err
+	}
+	for _, f := range found {
+		t := byOID[f.OID]
+		f.Facts, f.Published, f.wanted = t.Facts, t.Published, t.wanted
+		*t = f
+	}
+	p.tables = slices.DeleteFunc(p.tables, func(t *tableFacts) bool { return byOID[t.ID] != nil && t.OID == 0 }) // dropped since the survey
+	columns, err := postgres.Many[columnFacts](ctx, conn, columnsSQL, ids)
 	for _, c := range columns {
-		t := byOID[c.OID]
-		t.Columns = append(t.Columns, columnFacts{c.Name, c.Type, c.Readable, c.Generated})
+		byOID[c.OID].Columns = append(byOID[c.OID].Columns, c)
 	}
 	return err
 }

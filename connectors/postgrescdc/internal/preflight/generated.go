@@ -21,20 +21,11 @@ const withoutGeneratedSQL = `SELECT c.oid, pt.pubname::text AS publication FROM 
  AND EXISTS (SELECT FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attgenerated = 's' AND NOT a.attisdropped AND a.attname <> ALL (pt.attnames))
  ORDER BY pt.pubname`
 
-// loadGenerated finds replica identities with generated columns: from version 18 on they make UPDATE
-// and DELETE fail unless the publication includes the columns.
-func (p *inspection) loadGenerated(ctx context.Context, conn *pgx.Conn) (err error) {
+// loadGenerated finds publications that lack generated columns: from version 18 on, UPDATE and DELETE fail if the
+// replica identity has these.
+func (p *inspection) loadGenerated(ctx context.Context, conn *pgx.Conn) error {
 	if p.server.Version < server.GeneratedSince*10000 {
 		return nil
-	}
-	full := []uint32{}
-	for _, t := range p.tables {
-		if t.wanted.Identity == "FULL" {
-			full = append(full, t.OID)
-		}
-	}
-	if p.generated, err = server.GeneratedIdentities(ctx, conn, full); err != nil {
-		return err
 	}
 	type row struct {
 		OID         uint32
@@ -63,8 +54,8 @@ func (p *inspection) checkGeneratedIdentities() {
 	const why = "while the table is published, every UPDATE and DELETE of it fails in the application: replica identity must not contain unpublished generated columns"
 	var stored []string
 	for _, t := range p.tables {
-		if t.Published && t.ColumnList == nil && p.generated[t.OID].Stored {
-			stored = append(stored, t.name().String())
+		if t.Published && t.ColumnList == nil && t.Stored {
+			stored = append(stored, t.Name.String())
 		}
 	}
 	if len(stored) > 0 && !p.extendsPublication() && (p.publication == nil || !p.publication.Generated) {
@@ -89,7 +80,7 @@ func (p *inspection) fullIdentitySQL(t *tableFacts) string {
 			return slices.ContainsFunc(t.Columns, func(c columnFacts) bool { return c.Generated == kind })
 		}
 		if has("v") {
-			return "-- " + t.name().SQL() + " must not have REPLICA IDENTITY FULL: with its virtual generated column every UPDATE and DELETE would fail"
+			return "-- " + t.Name.SQL() + " must not have REPLICA IDENTITY FULL: with its virtual generated column every UPDATE and DELETE would fail"
 		}
 		publications := p.withoutGenerated[t.OID]
 		if own := p.s.Publication.Name; has("s") && p.start != nil && !slices.Contains(publications, own) && (p.publication == nil || !p.publication.Generated) {
@@ -99,5 +90,5 @@ func (p *inspection) fullIdentitySQL(t *tableFacts) string {
 			sql = append(sql, generatedSQL(name))
 		}
 	}
-	return strings.Join(append(sql, "ALTER TABLE "+t.name().SQL()+" REPLICA IDENTITY FULL;"), "\n")
+	return strings.Join(append(sql, "ALTER TABLE "+t.Name.SQL()+" REPLICA IDENTITY FULL;"), "\n")
 }

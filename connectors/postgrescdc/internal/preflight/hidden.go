@@ -49,8 +49,8 @@ func (p *inspection) matchColumns(re *pattern.Pattern) (matches bool, meant stri
 	parts := append([]string{""}, strings.Split(written, ".")...)
 	inTable, column := parts[len(parts)-2], parts[len(parts)-1]
 	for _, t := range p.tables {
-		table := t.name().String()
-		if !t.Captured {
+		table := t.Name.String()
+		if !t.Selected {
 			if strings.HasPrefix(written, strings.ToLower(table)+".") {
 				return true, "" // nothing of that table is published under its name
 			}
@@ -64,8 +64,8 @@ func (p *inspection) matchColumns(re *pattern.Pattern) (matches bool, meant stri
 			if re.MatchString(name) {
 				return true, ""
 			}
-			misspelled := strings.EqualFold(c.Name, column) && connect.Nearest(inTable, []string{t.Name}) != ""
-			if misspelled || slices.ContainsFunc([]string{c.Name, t.Name + "." + c.Name, p.s.Server.Database + "." + name}, re.MatchString) {
+			misspelled := strings.EqualFold(c.Name, column) && connect.Nearest(inTable, []string{t.Name.Table}) != ""
+			if misspelled || slices.ContainsFunc([]string{c.Name, t.Name.Table + "." + c.Name, p.s.Server.Database + "." + name}, re.MatchString) {
 				meant = "did you mean " + name + "?"
 			}
 		}
@@ -78,16 +78,10 @@ func (p *inspection) exposedPartitions(list pattern.List) (exposed []string) {
 	if len(list) == 0 || p.survey.ViaRoot() {
 		return nil
 	}
-	roots := map[uint32]string{}
-	for _, t := range p.tables {
-		if t.Kind == "p" {
-			roots[t.OID] = t.name().String()
-		}
-	}
 	p.captured(func(t *tableFacts) {
 		for _, c := range t.Columns {
-			name := t.name().String() + "." + c.Name
-			if t.Leaf && t.Kind == "r" && list.Match(roots[t.Root]+"."+c.Name) && !list.Match(name) && p.s.Filter.Column(t.Schema, t.Name, c.Name) {
+			name := t.Name.String() + "." + c.Name
+			if t.Root != nil && t.Kind == 'r' && list.Match(t.Root.Name.String()+"."+c.Name) && !list.Match(name) && p.s.Filter.Column(t.Name.Schema, t.Name.Table, c.Name) {
 				exposed = append(exposed, name)
 			}
 		}

@@ -25,7 +25,7 @@ func (p *inspection) checkPlans(ctx context.Context, conn *pgx.Conn) error {
 	planner := table.NewPlanner(p.s, table.NewEnvelopeSchemas(), catalog)
 	var all []table.Warning
 	for _, t := range p.tables {
-		if !t.Captured || p.s.Filter.Signals(t.Schema, t.Name) {
+		if !t.Selected || p.s.Filter.Signals(t.Name.Schema, t.Name.Table) {
 			continue
 		}
 		plan, err := p.planTable(ctx, conn, planner, t)
@@ -67,10 +67,10 @@ func mergeWarning(all []table.Warning, c table.Warning) []table.Warning {
 func (p *inspection) planTable(ctx context.Context, conn *pgx.Conn, planner *table.Planner, t *tableFacts) (*table.Plan, error) {
 	known, err := table.Load(ctx, conn, t.OID)
 	if err != nil {
-		return nil, postgres.Wrap("look up table "+t.name().String(), err)
+		return nil, postgres.Wrap("look up table "+t.Name.String(), err)
 	}
 	kind, identity := t.identity()
-	c := server.CapturedTable{ID: t.OID, Name: t.name(), Identity: map[string]byte{"FULL": 'f', "DEFAULT": 'd', "INDEX": 'i', "NOTHING": 'n'}[kind]}
+	c := server.CapturedTable{ID: t.OID, Name: t.Name, Identity: map[string]byte{"FULL": 'f', "DEFAULT": 'd', "INDEX": 'i', "NOTHING": 'n'}[kind]}
 	published, err := table.LoadRestriction(ctx, p.s, conn.PgConn(), c)
 	if err != nil {
 		return nil, err
@@ -93,12 +93,12 @@ func (p *inspection) checkGeneratedKeys() {
 		return
 	}
 	p.captured(func(t *tableFacts) {
-		if len(p.s.Filter.KeyColumns(t.Schema, t.Name, t.columnNames())) > 0 {
+		if len(p.s.Filter.KeyColumns(t.Name.Schema, t.Name.Table, t.columnNames())) > 0 {
 			return
 		}
 		for _, c := range t.Columns {
-			if c.Generated != "" && slices.Contains(t.Primary, c.Name) {
-				p.fatal("the primary key of "+t.name().String()+" has the generated column "+c.Name, table.GeneratedKeyReason, "")
+			if c.Generated != "" && slices.Contains(t.PrimaryKey, c.Name) {
+				p.fatal("the primary key of "+t.Name.String()+" has the generated column "+c.Name, table.GeneratedKeyReason, "")
 			}
 		}
 	})
@@ -108,12 +108,12 @@ func (p *inspection) checkGeneratedKeys() {
 // inserts are published, no statement fails in the application that would reveal it.
 func (p *inspection) checkListedKeys() {
 	p.captured(func(t *tableFacts) {
-		lacks := slices.DeleteFunc(slices.Clone(t.Primary), func(c string) bool { return slices.Contains(t.ColumnList, c) })
-		if t.ColumnList == nil || len(lacks) == 0 || len(p.s.Filter.KeyColumns(t.Schema, t.Name, t.columnNames())) > 0 {
+		lacks := slices.DeleteFunc(slices.Clone(t.PrimaryKey), func(c string) bool { return slices.Contains(t.ColumnList, c) })
+		if t.ColumnList == nil || len(lacks) == 0 || len(p.s.Filter.KeyColumns(t.Name.Schema, t.Name.Table, t.columnNames())) > 0 {
 			return
 		}
 		p.findings = append(p.findings, Finding{
-			What: "the column list of " + t.name().String() + " in the publication " + p.s.Publication.Name + " lacks columns of the primary key: " + server.Listed(lacks),
+			What: "the column list of " + t.Name.String() + " in the publication " + p.s.Publication.Name + " lacks columns of the primary key: " + server.Listed(lacks),
 			Why:  "different rows would have the same key; publish them, or name other columns in message.key.columns", SQL: p.publishSQL(t, lacks), Fatal: !p.resumes(),
 		})
 	})

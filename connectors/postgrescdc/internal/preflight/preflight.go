@@ -91,9 +91,7 @@ type inspection struct {
 	blockers  []blocker
 	tables    []*tableFacts // all tables that filters can match, by name
 	findings  []Finding
-	// generated has the tables whose replica identity has generated columns, and withoutGenerated
-	// the publications that lack stored generated columns of a table; both from version 18 on.
-	generated        map[uint32]server.GeneratedIdentity
+	// withoutGenerated has the publications that lack stored generated columns of a table, from version 18 on.
 	withoutGenerated map[uint32][]string
 	// start is nil if the checks run outside of a task's start.
 	start *Start
@@ -115,7 +113,7 @@ func (p *inspection) warn(what, why, sql string) {
 // captured calls fn for each captured table.
 func (p *inspection) captured(fn func(t *tableFacts)) {
 	for _, t := range p.tables {
-		if t.Captured {
+		if t.Selected {
 			fn(t)
 		}
 	}

@@ -101,6 +101,7 @@ type problem struct {
 	setup      string // run by a superuser
 	pairs      []string
 	find       string // in What
+	why        string // in Why
 	fatal      bool
 	noSQL      bool     // SQL alone cannot fix it
 	works      string   // a statement that fails before the SQL has run, and works after it
@@ -158,6 +159,8 @@ var problems = []problem{
 	{name: "large values", setup: owned + "CREATE TABLE a (id int PRIMARY KEY, v text); ALTER TABLE a ALTER v SET STORAGE EXTERNAL; INSERT INTO a VALUES (1, repeat('x', 10000))", find: "tables have TOASTed values: public.a"},
 	{name: "read a column", setup: "CREATE TABLE a (id int PRIMARY KEY, v text, hidden text); GRANT SELECT (id) ON a TO @role", pairs: []string{"column.exclude.list", "public.a.hidden"}, find: "may not read public.a", fatal: true},
 	{name: "no key", setup: owned + "CREATE TABLE a (id int NOT NULL, v text); ALTER TABLE a REPLICA IDENTITY FULL", find: "tables have no key: public.a"},
+	{name: "no key and an id that allows null", setup: owned + "CREATE TABLE a (id int, v text); ALTER TABLE a REPLICA IDENTITY FULL", find: "tables have no key: public.a",
+		why: "A primary key makes id required, which a schema registry refuses", noSQL: true, after: []string{"message.key.columns", "public.a:id"}},
 	{name: "sender timeout", setup: "ALTER ROLE @role SET wal_sender_timeout = '5s'", find: "wal_sender_timeout is 5s, but status.update.interval.ms is 10s"},
 	{name: "connection limit", attributes: "REPLICATION CONNECTION LIMIT 2", find: "is limited to 2 connections", fatal: true},
 	{name: "one connection", attributes: "REPLICATION CONNECTION LIMIT 1", find: "is limited to 1 connections", fatal: true},
@@ -230,7 +233,7 @@ func (tc *problem) check(t *testing.T, g *ground) {
 	if f == nil {
 		t.Fatalf("no finding with %q; there are %+v", find, findings)
 	}
-	if f.Fatal != tc.fatal || (f.SQL == "") != tc.noSQL || f.Why == "" {
+	if f.Fatal != tc.fatal || (f.SQL == "") != tc.noSQL || f.Why == "" || !strings.Contains(f.Why, tc.why) {
 		t.Errorf("unexpected finding %+v", *f)
 	}
 	if tc.works != "" {

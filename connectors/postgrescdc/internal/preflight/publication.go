@@ -84,7 +84,7 @@ func (p *inspection) checkMayCreate() {
 	if p.s.Publication.Autocreate != "filtered" {
 		return
 	}
-	if foreign := p.foreign(func(t *tableFacts) bool { return t.Captured && t.Persistence == "p" }); len(foreign) > 0 {
+	if foreign := p.foreign(func(t *tableFacts) bool { return t.Selected && !t.Unlogged }); len(foreign) > 0 {
 		p.fatal("the user "+p.server.User+" does not own "+server.Listed(foreign), "only its owner can add a table to a publication; have a superuser run the SQL", p.createSQL)
 	}
 }
@@ -94,7 +94,7 @@ func (p *inspection) foreign(which func(*tableFacts) bool) []string {
 	var out []string
 	for _, t := range p.tables {
 		if which(t) && !t.Owned {
-			out = append(out, t.name().String())
+			out = append(out, t.Name.String())
 		}
 	}
 	return out

@@ -241,13 +241,13 @@ func (p *inspection) checkPrivileges() {
 		if !p.isRead(t) {
 			return
 		}
-		if !t.MayUse && !slices.Contains(schemas, t.Schema) {
-			schemas = append(schemas, t.Schema)
-			grants = append(grants, "GRANT USAGE ON SCHEMA "+postgres.QuoteIdent(t.Schema)+" TO "+user+";")
+		if !t.MayUse && !slices.Contains(schemas, t.Name.Schema) {
+			schemas = append(schemas, t.Name.Schema)
+			grants = append(grants, "GRANT USAGE ON SCHEMA "+postgres.QuoteIdent(t.Name.Schema)+" TO "+user+";")
 		}
-		if !t.MayRead && slices.ContainsFunc(t.Columns, func(c columnFacts) bool { return !c.Readable && p.s.Filter.Column(t.Schema, t.Name, c.Name) }) {
-			tables = append(tables, t.name().String())
-			grants = append(grants, "GRANT SELECT ON "+t.name().SQL()+" TO "+user+";")
+		if !t.MayRead && slices.ContainsFunc(t.Columns, func(c columnFacts) bool { return !c.Readable && p.s.Filter.Column(t.Name.Schema, t.Name.Table, c.Name) }) {
+			tables = append(tables, t.Name.String())
+			grants = append(grants, "GRANT SELECT ON "+t.Name.SQL()+" TO "+user+";")
 		}
 		if t.Hidden {
 			hidden = append(hidden, t.hidden())

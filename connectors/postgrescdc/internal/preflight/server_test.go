@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/coverage"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/internal/postgres"
 	"github.com/connectd/connectd/internal/postgres/pgtest"
@@ -362,10 +363,10 @@ func TestQueriesForOlderServers(t *testing.T) {
 		if err := p.loadTables(t.Context(), conn); err != nil {
 			t.Fatalf("version %d: %v", version, err)
 		}
-		if p.publication == nil || len(p.tables) != 1 || !p.tables[0].Published || p.tables[0].Primary[0] != "id" || len(p.tables[0].Columns) != 2 {
+		if p.publication == nil || len(p.tables) != 1 || !p.tables[0].Published || p.tables[0].PrimaryKey[0] != "id" || len(p.tables[0].Columns) != 2 {
 			t.Errorf("version %d: %+v %+v", version, p.publication, p.tables)
 		}
-		if keys := len(p.tables[0].Primary); version >= 110000 && keys != 1 {
+		if keys := len(p.tables[0].PrimaryKey); version >= 110000 && keys != 1 {
 			t.Errorf("version %d: %d key columns", version, keys)
 		}
 	}
@@ -412,7 +413,7 @@ func TestSelectIsNeededForSnapshotsOnly(t *testing.T) {
 		{[]string{"snapshot.mode", "configuration_based", "snapshot.mode.configuration.based.snapshot.data", "true"}, true},
 	} {
 		p := &inspection{s: mustParse(t, tc.pairs...), server: serverFacts{Replication: true}, tables: []*tableFacts{
-			{Schema: "public", Name: "a", Captured: true, Columns: []columnFacts{{Name: "id"}}},
+			{Facts: coverage.Facts{CapturedTable: &server.CapturedTable{Name: postgres.TableName{Schema: "public", Table: "a"}, Selected: true}}, Columns: []columnFacts{{Name: "id"}}},
 		}}
 		p.checkPrivileges()
 		if got := len(p.findings) > 0; got != tc.want {

@@ -26,7 +26,7 @@ func (p *inspection) checkSignalTable() {
 	if name == "" || !p.s.Signals.Source {
 		return
 	}
-	i := slices.IndexFunc(p.tables, func(t *tableFacts) bool { return p.s.Filter.Signals(t.Schema, t.Name) })
+	i := slices.IndexFunc(p.tables, func(t *tableFacts) bool { return p.s.Filter.Signals(t.Name.Schema, t.Name.Table) })
 	if i < 0 {
 		schema, table, _ := strings.Cut(name, ".")
 		p.alert(warnSignals, "the signal table "+name+" does not exist", "no signals can be received", "CREATE TABLE "+postgres.TableName{Schema: schema, Table: table}.SQL()+" (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));")
@@ -34,7 +34,7 @@ func (p *inspection) checkSignalTable() {
 	}
 	columns := p.tables[i].columnNames()
 	if lacks := slices.DeleteFunc([]string{"id", "type", "data"}, func(c string) bool { return slices.Contains(columns, c) }); len(lacks) > 0 {
-		add := "ALTER TABLE " + p.tables[i].name().SQL()
+		add := "ALTER TABLE " + p.tables[i].Name.SQL()
 		for j, c := range lacks {
 			if j > 0 {
 				add += ","

@@ -88,7 +88,7 @@ func (p *inspection) readsTables() bool {
 
 // isRead reports whether the snapshot reads a table without a custom statement.
 func (p *inspection) isRead(t *tableFacts) bool {
-	if _, custom := p.s.Statement(t.Schema, t.Name); custom {
+	if _, custom := p.s.Statement(t.Name.Schema, t.Name.Table); custom {
 		return false
 	}
 	return p.start == nil || slices.ContainsFunc(p.start.Snapshots, func(c server.CapturedTable) bool { return c.ID == t.OID })

@@ -15,16 +15,14 @@ import (
 // replica.identity.autoset.values, and its columns; for FULL these are all columns.
 func (t *tableFacts) identity() (kind string, columns []string) {
 	switch {
-	case t.wanted.Identity == "FULL" || t.wanted.Identity == "" && t.Identity == "f":
+	case t.wanted.Identity == "FULL" || t.wanted.Identity == "" && t.Identity == 'f':
 		return "FULL", t.columnNames()
-	case t.wanted.Identity == "DEFAULT" || t.wanted.Identity == "" && t.Identity == "d":
-		if t.Deferrable {
+	case t.wanted.Identity == "DEFAULT" || t.wanted.Identity == "" && t.Identity == 'd':
+		if !t.Immediate {
 			return "DEFAULT", nil
 		}
-		return "DEFAULT", t.Primary
-	case t.wanted.Identity == "INDEX":
-		return "INDEX", t.CandidateColumns
-	case t.wanted.Identity == "" && t.Identity == "i":
+		return "DEFAULT", t.PrimaryKey
+	case t.wanted.Identity == "INDEX" || t.wanted.Identity == "" && t.Identity == 'i':
 		return "INDEX", t.IdentityIndex
 	}
 	return "NOTHING", nil
@@ -51,20 +49,9 @@ func (p *inspection) checkIdentities() {
 	p.checkFull()
 }
 
-// identitySQL returns the SQL that gives a table a replica identity.
-func (p *inspection) identitySQL(t *tableFacts) string {
-	switch {
-	case len(t.Primary) > 0 && !t.Deferrable:
-		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY DEFAULT;"
-	case t.Candidate != "":
-		return "ALTER TABLE " + t.name().SQL() + " REPLICA IDENTITY USING INDEX " + postgres.QuoteIdent(t.Candidate) + ";"
-	}
-	return p.fullIdentitySQL(t)
-}
-
 // checkColumnList finds column lists that do not cover the replica identity.
 func (p *inspection) checkColumnList(t *tableFacts) {
-	if t.ColumnList == nil || !t.Captured {
+	if t.ColumnList == nil || !t.Selected {
 		return
 	}
 	kind, columns := t.identity()
@@ -72,19 +59,19 @@ func (p *inspection) checkColumnList(t *tableFacts) {
 	if kind != "FULL" && len(lacks) == 0 {
 		return
 	}
-	what := "the column list of " + t.name().String() + " in the publication " + p.s.Publication.Name
+	what := "the column list of " + t.Name.String() + " in the publication " + p.s.Publication.Name
 	why := "every UPDATE and DELETE of the table fails in the application: column list used by the publication does not cover the replica identity"
 	publication := "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name)
 	if kind != "FULL" {
 		p.warn(what+" lacks columns of the replica identity: "+server.Listed(lacks), why, p.publishSQL(t, lacks))
 		return
 	}
-	covered := len(t.Primary) > 0 && !t.Deferrable && !slices.ContainsFunc(t.Primary, func(c string) bool { return !slices.Contains(t.ColumnList, c) })
+	covered := t.Immediate && !slices.ContainsFunc(t.PrimaryKey, func(c string) bool { return !slices.Contains(t.ColumnList, c) })
 	if covered && t.wanted.Identity == "" {
-		p.warn(what+" conflicts with REPLICA IDENTITY FULL", why, "ALTER TABLE "+t.name().SQL()+" REPLICA IDENTITY DEFAULT;")
+		p.warn(what+" conflicts with REPLICA IDENTITY FULL", why, "ALTER TABLE "+t.Name.SQL()+" REPLICA IDENTITY DEFAULT;")
 		return
 	}
-	p.warn(what+" conflicts with REPLICA IDENTITY FULL", why, publication+" DROP TABLE "+t.name().SQL()+";\n"+publication+" ADD TABLE "+t.name().SQL()+";")
+	p.warn(what+" conflicts with REPLICA IDENTITY FULL", why, publication+" DROP TABLE "+t.Name.SQL()+";\n"+publication+" ADD TABLE "+t.Name.SQL()+";")
 }
 
 // publishSQL returns the SQL that adds columns to the column list of a table.
@@ -94,20 +81,20 @@ func (p *inspection) publishSQL(t *tableFacts, columns []string) string {
 		list[i] = postgres.QuoteIdent(list[i])
 	}
 	publication := "ALTER PUBLICATION " + postgres.QuoteIdent(p.s.Publication.Name)
-	return publication + " DROP TABLE " + t.name().SQL() + ";\n" + publication + " ADD TABLE " + t.name().SQL() + " (" + strings.Join(list, ", ") + ");"
+	return publication + " DROP TABLE " + t.Name.SQL() + ";\n" + publication + " ADD TABLE " + t.Name.SQL() + " (" + strings.Join(list, ", ") + ");"
 }
 
 // checkRowFilter finds row filters that use columns outside of the replica identity.
 func (p *inspection) checkRowFilter(t *tableFacts) {
 	kind, columns := t.identity()
-	if kind == "FULL" || !t.Captured {
+	if kind == "FULL" || !t.Selected {
 		return
 	}
 	lacks := slices.DeleteFunc(slices.Clone(t.FilterColumns), func(c string) bool { return slices.Contains(columns, c) })
 	if len(lacks) == 0 {
 		return
 	}
-	p.warn("the row filter of "+t.name().String()+" in the publication "+p.s.Publication.Name+" needs columns that are not part of the replica identity: "+server.Listed(lacks),
+	p.warn("the row filter of "+t.Name.String()+" in the publication "+p.s.Publication.Name+" needs columns that are not part of the replica identity: "+server.Listed(lacks),
 		"every UPDATE and DELETE of the table fails in the application: column used in the publication WHERE expression is not part of the replica identity",
 		p.fullIdentitySQL(t))
 }
@@ -117,13 +104,13 @@ func (p *inspection) checkFull() {
 	var unchanged, keys, large []*tableFacts
 	p.captured(func(t *tableFacts) {
 		kind, columns := t.identity()
-		if kind == "FULL" || t.Kind != "r" || len(columns) == 0 {
+		if kind == "FULL" || t.Kind != 'r' || len(columns) == 0 {
 			return
 		}
 		if p.s.Format.SkipUnchangedUpdate {
 			unchanged = append(unchanged, t)
 		}
-		chosen := p.s.Filter.KeyColumns(t.Schema, t.Name, t.columnNames())
+		chosen := p.s.Filter.KeyColumns(t.Name.Schema, t.Name.Table, t.columnNames())
 		if slices.ContainsFunc(chosen, func(c string) bool { return !slices.Contains(columns, c) }) {
 			keys = append(keys, t)
 		}
@@ -143,7 +130,7 @@ func (p *inspection) warnWithoutFull(tables []*tableFacts, what, why string) {
 	}
 	names, fixes := make([]string, len(tables)), make([]string, len(tables))
 	for i, t := range tables {
-		names[i], fixes[i] = t.name().String(), p.fullIdentitySQL(t)
+		names[i], fixes[i] = t.Name.String(), p.fullIdentitySQL(t)
 	}
 	p.warn(what+server.Listed(names), why, strings.Join(fixes, "\n"))
 }
@@ -153,7 +140,7 @@ func (p *inspection) checkKeySetting() {
 	for _, rule := range p.s.Filter.Keys {
 		found := false
 		p.captured(func(t *tableFacts) {
-			found = found || slices.ContainsFunc(t.columnNames(), func(c string) bool { return rule.MatchString(t.name().String() + "." + c) })
+			found = found || slices.ContainsFunc(t.columnNames(), func(c string) bool { return rule.MatchString(t.Name.String() + "." + c) })
 		})
 		if !found {
 			p.warn("message.key.columns names a column that no captured table has: "+pattern.Written(rule), "the rule has no effect", "")

@@ -137,11 +137,6 @@ const ManagedComment = "connectd:"
 
 const defaultPublication = "dbz_publication"
 
-// ManageSQL returns the statement that allows connectors to alter a publication.
-func ManageSQL(name string) string {
-	return "COMMENT ON PUBLICATION " + postgres.QuoteIdent(name) + " IS " + postgres.QuoteLiteral(ManagedComment+" connectors may alter this publication")
-}
-
 // CreatedComment is the comment on publications that a connector has created, the only ones that may be dropped with it.
 const CreatedComment = ManagedComment + " created by a connector; connectors may alter this publication"
 

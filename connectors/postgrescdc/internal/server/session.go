@@ -38,6 +38,8 @@ const (
 	RoleReselect Role = "reselect"
 	// RoleWatch checks the slot periodically.
 	RoleWatch Role = "watch"
+	// RoleGuard checks replica identities while there is no task.
+	RoleGuard Role = "guard"
 )
 
 // idleInTransaction is the idle_in_transaction_session_timeout.
@@ -258,4 +260,13 @@ func WithGraceOf(ctx context.Context, grace time.Duration) (context.Context, con
 		stop()
 		cancel()
 	}
+}
+
+// IsAttended reports whether a task of the connector has a session, or anybody uses its slot.
+func IsAttended(ctx context.Context, s *settings.Settings, conn *pgconn.PgConn) (bool, error) {
+	quote := postgres.QuoteLiteral
+	found, err := postgres.Scalar(ctx, conn, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = %s AND active)
+ OR EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE datname = pg_catalog.current_database() AND application_name IN (%s, %s))`,
+		quote(s.Slot.Name), quote(ApplicationName(s, RoleCatalog)), quote(ApplicationName(s, RoleWatch))))
+	return found == "t", postgres.Wrap("look up the sessions of the task", err)
 }

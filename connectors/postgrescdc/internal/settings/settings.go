@@ -103,6 +103,8 @@ type TopicSettings struct {
 	HeartbeatPrefix   string
 	HeartbeatInterval time.Duration
 	HeartbeatSQL      string // heartbeat.action.query
+	// Routed means that transforms may write records to other topics than these.
+	Routed bool
 }
 
 // FormatSettings define the format of records.

@@ -65,3 +65,17 @@ func TestNullSettingsKnowEveryName(t *testing.T) {
 		t.Errorf("only %d names were tried", tried)
 	}
 }
+
+func TestTransformsThatMayRoute(t *testing.T) {
+	for class, want := range map[string]bool{
+		"RegexRouter": true, "Route": true, "io.debezium.transforms.outbox.EventRouter": true, "com.example.Unknown": true, "com.example.ExtractTopic$Value": true,
+		"org.apache.kafka.connect.transforms.Cast$Key": false, "io.debezium.transforms.ExtractNewRecordState": false, "InsertHeader": false, "ValueToKey": false,
+	} {
+		if got := routes(map[string]string{"transforms": "a, b", "transforms.a.type": "DropHeaders", "transforms.b.type": class}); got != want {
+			t.Errorf("%s: %t, want %t", class, got, want)
+		}
+	}
+	if routes(nil) || !routes(map[string]string{"transforms": "a", "transforms.a.type": "ExtractNewRecordState", "transforms.a.route.by.field": "to"}) {
+		t.Error("no transforms route, or route.by.field does not")
+	}
+}

@@ -3,11 +3,13 @@
 package snapshot
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
 	"github.com/connectd/connectd/internal/postgres"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // TestTableIsLockedBeforeItIsRead changes tables after the snapshot is exported and before they are
@@ -63,4 +65,31 @@ func TestTableIsLockedBeforeItIsRead(t *testing.T) {
 	if seen < 6 {
 		t.Errorf("%d tables were tried", seen)
 	}
+}
+
+// TestSnapshotGivesWayToAlterTable: the ALTER waits for the snapshot's lock, and the lookup of the column's default, in
+// another session of the snapshot, for the ALTER.
+func TestSnapshotGivesWayToAlterTable(t *testing.T) {
+	t.Parallel()
+	w := newDatabase(t, "CREATE TABLE a (id int PRIMARY KEY, v int DEFAULT 7)", nil)
+	s, ctx := w.settings(), testkit.Deadline(t)
+	session, err := server.OpenSQL(ctx, s, server.RoleSnapshot)
+	testkit.Must(t, err)
+	conn := session.PgConn()
+	defer postgres.CloseConn(conn)
+	tables, err := server.CapturedTables(ctx, s, conn)
+	testkit.Must(t, err)
+	testkit.Must(t, postgres.Run(ctx, conn, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE a IN ACCESS SHARE MODE"))
+	altered := make(chan error, 1)
+	go func() { altered <- w.srv.Exec(ctx, w.db, "ALTER TABLE a ADD COLUMN n int") }()
+	testkit.Eventually(t, "the ALTER waits", func() bool {
+		return len(w.srv.MustQuery(t, w.db, "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")) == 1
+	})
+	r := &Reader{s: s, log: testLog()}
+	defer r.lookup.close()
+	if _, err := r.turn(ctx, conn, &job{table: tables[0]}); !errors.Is(err, errWanted) || !IsSuperseded(err) {
+		t.Errorf("the turn of the table ends with %v", err)
+	}
+	postgres.CloseConn(conn)
+	testkit.Must(t, <-altered)
 }

@@ -488,3 +488,67 @@ func isTimeout(err error) bool {
 	var n net.Error
 	return errors.As(err, &n) && n.Timeout()
 }
+
+// Kinds of the warnings while nothing is streamed.
+const (
+	warnSlotInUse    = "slot_in_use"
+	warnDisconnected = "database_unavailable"
+)
+
+// slotWait tracks how long a task has been waiting for its slot.
+type slotWait struct {
+	since time.Time // zero if it does not wait
+}
+
+// waits records that another connection uses the slot.
+func (w *slotWait) waits(p *Progress, now time.Time) {
+	if w.since.IsZero() {
+		w.since = now
+		p.WaitingSince.Store(now.UnixMicro())
+	}
+}
+
+// over ends the wait and returns how long it took.
+func (w *slotWait) over(p *Progress) (waited time.Duration) {
+	if !w.since.IsZero() {
+		waited = time.Since(w.since)
+	}
+	*w = slotWait{}
+	p.WaitingSince.Store(0)
+	return waited
+}
+
+// warn says why nothing is streamed, or with nil that this is over.
+func (st *Reader) warn(err error) {
+	inUse, lost, slot := map[string]string{}, map[string]string{}, st.Settings.Slot.Name
+	var busy *server.BusyError
+	if errors.As(err, &busy) {
+		st.wait.waits(st.Progress, time.Now())
+		inUse[slot] = "another connection uses the replication slot; waiting for it: " + busy.Error()
+	} else if err != nil {
+		lost[slot] = "replication connection lost; reconnecting, while the slot keeps the changes: " + err.Error()
+	}
+	st.Warnings.Replace(warnSlotInUse, inUse)
+	st.Warnings.Replace(warnDisconnected, lost)
+}
+
+// explainRefused checks the slot again if the server has rejected START_REPLICATION, since the slot
+// may have been lost after Check.
+func (st *Reader) explainRefused(ctx context.Context, refused error) error {
+	if c := postgres.Code(refused); c != undefinedObject && c != notInState {
+		return refused
+	}
+	if server.AwaitReady(ctx, st.conn) != nil {
+		return refused
+	}
+	if err := st.Check(ctx, st.conn); server.IsGap(err) {
+		return err
+	}
+	return refused
+}
+
+// SQLSTATEs for a missing slot and for one that cannot be read.
+const (
+	undefinedObject = "42704"
+	notInState      = "55000"
+)

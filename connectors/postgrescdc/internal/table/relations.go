@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -220,4 +221,20 @@ func (rs *Relations) Refresh(ctx context.Context, t *Plan) (*Plan, error) {
 	}
 	rs.Warnings.Note("schema_not_reloaded", t.Name, "cannot reload the schema of "+t.Name+" from the catalog; its records may have an enum label that their schema lacks: "+err.Error())
 	return t, nil
+}
+
+// newestColumns has the number of the newest column that each table had when the task first saw it, by OID. If a later
+// column is NOT NULL without a default, its schema gets the zero value of the type as the default, so that registries
+// accept it.
+type newestColumns struct{ numbers sync.Map }
+
+// note records the number of a table's newest column, unless the table is known already, and returns the recorded one.
+func (n *newestColumns) note(table uint32, newest int) int {
+	first, _ := n.numbers.LoadOrStore(table, newest)
+	return first.(int)
+}
+
+// isLate reports whether a column was added after the task first saw its table.
+func (n *newestColumns) isLate(table uint32, known *CatalogTable, column int) bool {
+	return len(known.Columns) > 0 && column > n.note(table, known.Columns[len(known.Columns)-1].Number)
 }
