@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 	"github.com/connectd/connectd/transforms/cartjoin"
 )
@@ -47,7 +48,7 @@ func (f *firehose) Poll(ctx context.Context, b *connect.Batch) error {
 }
 
 func (f *firehose) Position(b *connect.Batch, i int) connect.Position {
-	return position(b.Records[i].Pos[0])
+	return enginetest.Position(b.Records[i].Pos[0])
 }
 
 func (f *firehose) Commit(_ context.Context, ps []connect.Position) error {
@@ -60,9 +61,9 @@ func (f *firehose) Commit(_ context.Context, ps []connect.Position) error {
 func (f *firehose) Stop(context.Context) error { return nil }
 
 func benchmarkSource(b *testing.B, f *firehose, config map[string]string, plugins func(p *connect.Plugins)) {
-	h := newHarness(b, config)
-	f.topic, f.n, f.done = h.create("out", 1, nil), b.N, make(chan struct{})
-	o := h.options()
+	h := enginetest.New(b, config)
+	f.topic, f.n, f.done = h.Create("out", 1, nil), b.N, make(chan struct{})
+	o := options(h)
 	o.Plugins.Sources[0].NewTask = func() connect.SourceTask { return f }
 	if plugins != nil {
 		plugins(o.Plugins)
@@ -88,7 +89,7 @@ func benchmarkSource(b *testing.B, f *firehose, config map[string]string, plugin
 		b.Fatal(err)
 	}
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "records/s")
-	b.ReportMetric(float64(b.N)/float64(h.metrics.Commits.Load()), "records/commit")
+	b.ReportMetric(float64(b.N)/float64(h.Metrics.Commits.Load()), "records/commit")
 }
 
 func hundredBytes() [][]byte {
@@ -119,16 +120,16 @@ func BenchmarkCartJoin(b *testing.B) {
 
 // BenchmarkOneRecord measures the time from a single record in the source to its commit.
 func BenchmarkOneRecord(b *testing.B) {
-	h := newHarness(b, nil)
-	out := h.create("out", 1, nil)
+	h := enginetest.New(b, nil)
+	out := h.Create("out", 1, nil)
 	committed := make(chan int64, 1)
-	h.source.onCommit = func(at int64) { committed <- at }
-	h.run()
-	h.source.add(text(out, "first"))
+	h.Source.OnCommit = func(at int64) { committed <- at }
+	run(h)
+	h.Source.Add(enginetest.Text(out, "first"))
 	<-committed
 	b.ResetTimer()
 	for range b.N {
-		h.source.add(text(out, "one"))
+		h.Source.Add(enginetest.Text(out, "one"))
 		<-committed
 	}
 }

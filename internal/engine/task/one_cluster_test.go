@@ -10,6 +10,7 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/broker"
 	"github.com/connectd/connectd/internal/broker/brokertest"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 	"github.com/connectd/connectd/internal/engine/inputs"
 	"github.com/connectd/connectd/internal/testkit"
 )
@@ -34,26 +35,26 @@ func TestTransactionsAreOnOneCluster(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config := map[string]string{"errors.deadletterqueue.topic.name": "{}errors"}
-			h := newHarness(t, config)
+			h := enginetest.New(t, config)
 			if c.sink {
-				h, _, _ = newSinkHarness(t, 1, config)
+				h, _, _ = enginetest.NewSinkHarness(t, 1, config)
 			}
 			var err error
-			if h.worker.ClusterID, err = h.cluster.ID(t.Context()); err != nil {
+			if h.Worker.ClusterID, err = h.Cluster.ID(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			if c.stateful {
-				h.transforms = map[string]func() connect.Transform{"Sum": sum}
-				h.config["transforms"], h.config["transforms.sum.type"] = "sum", "Sum"
+				h.Transforms = map[string]func() connect.Transform{"Sum": enginetest.Sum}
+				h.Config["transforms"], h.Config["transforms.sum.type"] = "sum", "Sum"
 			}
 			for key, servers := range map[string]string{"consumer.override.bootstrap.servers": c.consumer, "producer.override.bootstrap.servers": c.write} {
 				if servers != "" {
-					h.config[key] = servers
+					h.Config[key] = servers
 				}
 			}
-			checked, err := New(h.options())
+			checked, err := New(options(h))
 			testkit.Must(t, err)
-			found, err := inputs.Check(t.Context(), checked.plan, h.clusters, h.cluster)
+			found, err := inputs.Check(t.Context(), checked.plan, h.Clusters, h.Cluster)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -61,13 +62,13 @@ func TestTransactionsAreOnOneCluster(t *testing.T) {
 				if len(found) > 0 {
 					t.Errorf("refused with %v", found)
 				}
-				r := h.run()
-				h.until("the task runs", func() bool {
+				r := run(h)
+				h.Until("the task runs", func() bool {
 					select {
-					case <-r.started:
+					case <-r.Started:
 						return true
-					case <-r.done:
-						t.Fatal(r.err)
+					case <-r.Done:
+						t.Fatal(r.Err)
 					default:
 					}
 					return false
@@ -75,7 +76,7 @@ func TestTransactionsAreOnOneCluster(t *testing.T) {
 				return
 			}
 			var failed connect.ConfigErrors
-			if err := h.run().wait(); !errors.As(err, &failed) {
+			if err := run(h).Wait(); !errors.As(err, &failed) {
 				t.Fatalf("Run returned %v", err)
 			}
 			for _, errs := range []connect.ConfigErrors{found, failed} {

@@ -7,14 +7,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 	"github.com/connectd/connectd/internal/engine/trace"
+	"github.com/connectd/connectd/internal/testkit"
 )
 
 // traced returns the next trace as the values before and after each step.
-func (h *taskHarness) traced(tap *trace.Tap) (string, trace.Trace) {
-	h.t.Helper()
+func traced(h *enginetest.Harness, tap *trace.Tap) (string, trace.Trace) {
+	h.T.Helper()
 	select {
 	case got := <-tap.Traces():
 		text := ""
@@ -29,14 +32,14 @@ func (h *taskHarness) traced(tap *trace.Tap) (string, trace.Trace) {
 			text += "; "
 		}
 		return text, got
-	case <-after(deadline):
-		h.t.Fatal("there is no trace")
+	case <-time.After(testkit.Patience):
+		h.T.Fatal("there is no trace")
 		return "", trace.Trace{}
 	}
 }
 
 func TestTapShowsEachStep(t *testing.T) {
-	h := withTransform(t, map[string]string{"errors.tolerance": "all"}, transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
+	h := enginetest.WithTransform(t, map[string]string{"errors.tolerance": "all"}, enginetest.Transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
 		switch v := r.Value.Str(); v {
 		case "drop":
 		case "fail":
@@ -49,16 +52,16 @@ func TestTapShowsEachStep(t *testing.T) {
 		}
 		return nil
 	}))
-	h.taps = &trace.Taps{}
-	tap, err := h.taps.Open("", 10)
+	h.Taps = &trace.Taps{}
+	tap, err := h.Taps.Open("", 10)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := h.topic("out")
-	h.source.add(text(out, "a"), text(out, "drop"), text(out, "fail"))
-	h.run()
+	out := h.Topic("out")
+	h.Source.Add(enginetest.Text(out, "a"), enginetest.Text(out, "drop"), enginetest.Text(out, "fail"))
+	run(h)
 	for _, want := range []string{"input >a; x a >a >aa; output a; output aa; ", "input >drop; x drop; ", "input >fail; x fail; "} {
-		got, all := h.traced(tap)
+		got, all := traced(h, tap)
 		if got != want {
 			t.Errorf("the steps are %q, want %q", got, want)
 		}
@@ -67,22 +70,22 @@ func TestTapShowsEachStep(t *testing.T) {
 		}
 	}
 	tap.Close()
-	h.source.add(text(out, "b"))
-	if got := values(h.await(out, 4)); !slices.Equal(got, []string{"a", "aa", "b", "bb"}) || len(tap.Traces()) != 0 {
+	h.Source.Add(enginetest.Text(out, "b"))
+	if got := enginetest.Values(h.Await(out, 4)); !slices.Equal(got, []string{"a", "aa", "b", "bb"}) || len(tap.Traces()) != 0 {
 		t.Errorf("the output is %q, and %d traces came after the tap was closed", got, len(tap.Traces()))
 	}
 }
 
 func TestTapOfASink(t *testing.T) {
-	h, _, in := newSinkHarness(t, 1, nil)
-	h.taps = &trace.Taps{}
-	tap, err := h.taps.Open(trace.Output, 10)
+	h, _, in := enginetest.NewSinkHarness(t, 1, nil)
+	h.Taps = &trace.Taps{}
+	tap, err := h.Taps.Open(trace.Output, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.produce(in, 0, "a")
-	h.run()
-	got, all := h.traced(tap)
+	h.Produce(in, 0, "a")
+	run(h)
+	got, all := traced(h, tap)
 	if record := all.Steps[0].Before; got != "output a; " || all.Topic != in || all.Position != in+"-0@0" || record.Headers[0].Name != "h" || record.Key.Text.Text != "ka" {
 		t.Errorf("the trace is %q of %s, with %+v", got, all.Position, record)
 	}

@@ -1,19 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package task
+package source_test
 
 import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 	"github.com/connectd/connectd/internal/testkit"
 )
+
+// localCopy returns the directory for the next task's local copy of the state. It is either empty or a copy of
+// the files of the last task, as if that had been killed.
+func localCopy(h *enginetest.Harness, t *testing.T, r *rand.Rand) string {
+	t.Helper()
+	dir := t.TempDir()
+	if r.IntN(3) == 0 {
+		return dir
+	}
+	if err := os.CopyFS(dir, os.DirFS(h.StateDir)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
 
 // crashPoint simulates the crash of a task at a named point: the goroutine that reaches the point for the n-th
 // time blocks there until the end of the test. Since a task writes from a single goroutine, it writes nothing
@@ -90,84 +106,84 @@ func TestCrashAtNamedPoints(t *testing.T) {
 		t.Run(point, func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(testkit.Seed(t), 1))
-			h := newSumHarness(t, map[string]string{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
-			h.batch = 3
+			h := enginetest.NewSumHarness(t, map[string]string{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
+			h.Batch = 3
 			g := newCrashPoint()
-			h.crash, h.atEnd = g.reach, g.release
-			out := h.topic("out")
+			h.Crash, h.AtEnd = g.reach, g.release
+			out := h.Topic("out")
 			var inputs []string
 			feed := func() {
 				more := randomInput(r, 10)
 				inputs = append(inputs, more...)
-				h.source.add(lines(out, more...)...)
+				h.Source.Add(enginetest.Lines(out, more...)...)
 			}
 			feed()
 			if point == "during-restore" { // which needs state to restore
-				healthy := h.run()
-				h.until("the offset is committed", func() bool { return h.offset() == int64(len(inputs)) })
-				healthy.stop()
+				healthy := run(h)
+				h.Until("the offset is committed", func() bool { return h.Offset() == int64(len(inputs)) })
+				healthy.Stop()
 			}
 			for range 4 {
 				reached := g.arm(point, 1+r.IntN(2))
 				if point == "first-record" || point == "during-restore" {
 					reached = g.arm(point, 1)
 				}
-				if h.stateDir = h.localCopy(t, r); point == "during-restore" {
-					h.stateDir = t.TempDir()
+				if h.StateDir = localCopy(h, t, r); point == "during-restore" {
+					h.StateDir = t.TempDir()
 				}
-				task := h.run()
+				task := run(h)
 				select { // until it is fenced, the task before this one may still commit records
-				case <-task.started:
+				case <-task.Started:
 				case <-reached:
-				case <-task.done:
+				case <-task.Done:
 				}
-				for late, waiting := after(deadline), true; waiting; {
+				for late, waiting := time.After(testkit.Patience), true; waiting; {
 					feed() // again, if a single transaction had all records and passed the point only once
 					select {
 					case <-reached:
 						waiting = false
-					case <-task.done:
-						t.Fatalf("the task ended: %v", task.err)
-					case <-after(time.Second):
+					case <-task.Done:
+						t.Fatalf("the task ended: %v", task.Err)
+					case <-time.After(time.Second):
 					case <-late:
 						t.Fatal("the point was not reached")
 					}
 				}
 			}
 			g.arm("", 0)
-			h.stateDir = h.localCopy(t, r)
-			h.run()
-			wantOut, wantErrs := sums(inputs)
-			if got := values(h.await(out, len(wantOut))); !slices.Equal(got, wantOut) {
+			h.StateDir = localCopy(h, t, r)
+			run(h)
+			wantOut, wantErrs := enginetest.Sums(inputs)
+			if got := enginetest.Values(h.Await(out, len(wantOut))); !slices.Equal(got, wantOut) {
 				t.Errorf("the output is\n%q, want\n%q", got, wantOut)
 			}
-			if got := values(h.await(h.topic("errors"), len(wantErrs))); !slices.Equal(got, wantErrs) {
+			if got := enginetest.Values(h.Await(h.Topic("errors"), len(wantErrs))); !slices.Equal(got, wantErrs) {
 				t.Errorf("the dead letter queue holds\n%q, want\n%q", got, wantErrs)
 			}
-			h.until("the offset is committed", func() bool { return h.offset() == int64(len(inputs)) })
+			h.Until("the offset is committed", func() bool { return h.Offset() == int64(len(inputs)) })
 		})
 	}
 }
 
 func TestZombieIsFenced(t *testing.T) {
-	h := newSumHarness(t, nil)
-	out := h.topic("out")
-	h.source.add(lines(out, "a=1")...)
-	first := h.run()
-	h.await(out, 1)
-	h.stateDir = t.TempDir()
+	h := enginetest.NewSumHarness(t, nil)
+	out := h.Topic("out")
+	h.Source.Add(enginetest.Lines(out, "a=1")...)
+	first := run(h)
+	h.Await(out, 1)
+	h.StateDir = t.TempDir()
 	started := make(chan struct{})
-	h.source.start = func() error {
+	h.Source.OnStart = func() error {
 		close(started)
 		return nil
 	}
-	h.run()
+	run(h)
 	<-started
-	h.source.add(lines(out, "a=2")...)
-	if err := first.wait(); !errors.Is(err, commit.ErrFenced) {
+	h.Source.Add(enginetest.Lines(out, "a=2")...)
+	if err := first.Wait(); !errors.Is(err, commit.ErrFenced) {
 		t.Errorf("the first task returned %v, want commit.ErrFenced", err)
 	}
-	if got := values(h.await(out, 2)); got[1] != "a=3" {
+	if got := enginetest.Values(h.Await(out, 2)); got[1] != "a=3" {
 		t.Errorf("the output is %q", got)
 	}
 }

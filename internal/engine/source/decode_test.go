@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package task
+package source_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/connectd/connectd/connect"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 )
 
 func TestRawBytesPassThrough(t *testing.T) {
@@ -29,8 +30,8 @@ func TestRawBytesPassThrough(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			h := withTransform(t, map[string]string{"key.converter": json, "key.converter.schemas.enable": "false", "value.converter": json, "value.converter.schemas.enable": "false"},
-				transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
+			h := enginetest.WithTransform(t, map[string]string{"key.converter": json, "key.converter.schemas.enable": "false", "value.converter": json, "value.converter.schemas.enable": "false"},
+				enginetest.Transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
 					if c.change {
 						r.Value = connect.String("new")
 					}
@@ -38,14 +39,14 @@ func TestRawBytesPassThrough(t *testing.T) {
 					return nil
 				}))
 			for k, v := range c.config {
-				h.config[k] = v
+				h.Config[k] = v
 			}
-			h.decodes = true
-			r := text(h.topic("out"), "")
+			h.Decodes = true
+			r := enginetest.Text(h.Topic("out"), "")
 			r.RawKey, r.RawValue = []byte(key), []byte(value)
-			h.source.add(r)
-			h.run()
-			got := h.await(h.topic("out"), 1)[0]
+			h.Source.Add(r)
+			run(h)
+			got := h.Await(h.Topic("out"), 1)[0]
 			if string(got.Key) != c.key || string(got.Value) != c.text {
 				t.Errorf("%q: %q went out, want %q: %q", got.Key, got.Value, c.key, c.text)
 			}
@@ -63,8 +64,8 @@ func TestRawHeadersAreDecoded(t *testing.T) {
 	} {
 		var seen []string
 		tries := 0
-		h := withTransform(t, map[string]string{"header.converter": c.converter, "errors.tolerance": "all", "errors.retry.timeout": "60000", "errors.deadletterqueue.topic.name": "{}errors"},
-			transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
+		h := enginetest.WithTransform(t, map[string]string{"header.converter": c.converter, "errors.tolerance": "all", "errors.retry.timeout": "60000", "errors.deadletterqueue.topic.name": "{}errors"},
+			enginetest.Transform(func(_ *connect.Context, r *connect.Record, emit connect.Emit) error {
 				seen = append(seen, r.Headers[0].Value.Kind().String())
 				if tries++; tries == 1 {
 					return connect.Retriable(errors.New("try again"))
@@ -75,20 +76,20 @@ func TestRawHeadersAreDecoded(t *testing.T) {
 				emit(r)
 				return nil
 			}))
-		h.decodes = true
+		h.Decodes = true
 		for _, value := range []string{"good", "bad"} {
-			r := text(h.topic("out"), "")
+			r := enginetest.Text(h.Topic("out"), "")
 			r.RawValue, r.Headers = []byte(value), []connect.Header{{Key: "h", Schema: connect.OptionalBytesSchema, Value: connect.Bytes([]byte(c.text))}, {Key: "null"}}
-			h.source.add(r)
+			h.Source.Add(r)
 		}
-		r := h.run()
+		r := run(h)
 		for _, topic := range []string{"out", "errors"} {
-			got := h.await(h.topic(topic), 1)[0]
-			if header(got, "h") != c.text || got.Headers[1].Key != "null" || got.Headers[1].Value != nil {
+			got := h.Await(h.Topic(topic), 1)[0]
+			if enginetest.Header(got, "h") != c.text || got.Headers[1].Key != "null" || got.Headers[1].Value != nil {
 				t.Errorf("%s: %s has the headers %q, want %q", c.converter, topic, got.Headers, c.text)
 			}
 		}
-		r.stop()
+		r.Stop()
 		if want := []string{c.seen, c.seen, c.seen}; !slices.Equal(seen, want) {
 			t.Errorf("%s: %q was seen as %v, want %v", c.converter, c.text, seen, want)
 		}
@@ -96,26 +97,26 @@ func TestRawHeadersAreDecoded(t *testing.T) {
 }
 
 func TestUndecodableRawValue(t *testing.T) {
-	h := newHarness(t, map[string]string{"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false", "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
-	h.decodes = true
-	r := text(h.topic("out"), "")
+	h := enginetest.New(t, map[string]string{"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false", "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
+	h.Decodes = true
+	r := enginetest.Text(h.Topic("out"), "")
 	r.RawKey, r.RawValue = []byte("k"), []byte("{bad")
-	h.source.add(r)
-	h.run()
-	e := h.await(h.topic("errors"), 1)[0]
-	if string(e.Key) != "k" || string(e.Value) != "{bad" || header(e, "__connect.errors.stage") != "VALUE_CONVERTER" {
+	h.Source.Add(r)
+	run(h)
+	e := h.Await(h.Topic("errors"), 1)[0]
+	if string(e.Key) != "k" || string(e.Value) != "{bad" || enginetest.Header(e, "__connect.errors.stage") != "VALUE_CONVERTER" {
 		t.Errorf("the dead letter queue holds %q: %q with %v", e.Key, e.Value, e.Headers)
 	}
 }
 
 // Records are decoded before those in front of them are processed. One that cannot be decoded fails alone, wherever it is.
 func TestUndecodableRecordsBetweenOthers(t *testing.T) {
-	h := newHarness(t, map[string]string{"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false", "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
-	h.decodes, h.batch = true, 100
+	h := enginetest.New(t, map[string]string{"value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false", "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "{}errors"})
+	h.Decodes, h.Batch = true, 100
 	bad := []int{0, 1, 15, 16, 17, 40, 99, 100, 249}
 	var good, refused []string
 	for i := range 250 {
-		r := text(h.topic("out"), "")
+		r := enginetest.Text(h.Topic("out"), "")
 		r.RawValue = fmt.Appendf(nil, "{\"n\": %d}", i)
 		if slices.Contains(bad, i) {
 			r.RawValue = fmt.Appendf(nil, "{bad %d", i)
@@ -123,19 +124,19 @@ func TestUndecodableRecordsBetweenOthers(t *testing.T) {
 		} else {
 			good = append(good, string(r.RawValue))
 		}
-		h.source.add(r)
+		h.Source.Add(r)
 	}
-	h.run()
-	for topic, want := range map[string][]string{h.topic("out"): good, h.topic("errors"): refused} {
+	run(h)
+	for topic, want := range map[string][]string{h.Topic("out"): good, h.Topic("errors"): refused} {
 		var got []string
-		for _, r := range h.await(topic, len(want)) {
+		for _, r := range h.Await(topic, len(want)) {
 			got = append(got, string(r.Value))
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got)\n%s", topic, diff)
 		}
 	}
-	if n := h.metrics.Failures.Load(); n != int64(len(bad)) {
+	if n := h.Metrics.Failures.Load(); n != int64(len(bad)) {
 		t.Errorf("%d records have failed, want %d", n, len(bad))
 	}
 }

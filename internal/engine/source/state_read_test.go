@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package task
+package source_test
 
 import (
 	"encoding/binary"
@@ -13,12 +13,13 @@ import (
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/commit"
+	"github.com/connectd/connectd/internal/engine/enginetest"
 	"github.com/connectd/connectd/internal/engine/state/taskstate"
 	connectjson "github.com/connectd/connectd/internal/format/json"
 )
 
 // readable is sum with a state that can describe itself. The time of an entry is its sum.
-type readable struct{ stateful }
+type readable struct{ enginetest.Stateful }
 
 func (r readable) Declare() connect.Declaration {
 	return connect.Declaration{DescribeState: r.DescribeState, StateKeys: r.StateKeys}
@@ -44,8 +45,8 @@ func (readable) DescribeState(_ *connect.Context, key, value []byte) (connect.St
 }
 
 // stateEntries returns what a query selects in all partitions, as key=value.
-func stateEntries(r *running, q taskstate.Query, most int) ([]string, []byte, error) {
-	tables, err := r.StateTables()
+func stateEntries(r *enginetest.Loop, q taskstate.Query, most int) ([]string, []byte, error) {
+	tables, err := r.State.StateTables()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,7 +57,7 @@ func stateEntries(r *running, q taskstate.Query, most int) ([]string, []byte, er
 			continue
 		}
 		q.Partition = table.Partition
-		err := r.ReadState(r.t.Context(), q, func(e taskstate.Entry) bool {
+		err := r.State.ReadState(r.T.Context(), q, func(e taskstate.Entry) bool {
 			out = append(out, string(connectjson.Append(nil, e.Key))+"="+string(connectjson.Append(nil, e.Members[len(e.Members)-1].Value)))
 			cursor = e.Cursor
 			return len(out) != most
@@ -69,23 +70,23 @@ func stateEntries(r *running, q taskstate.Query, most int) ([]string, []byte, er
 }
 
 func readableSums() map[string]func() connect.Transform {
-	return map[string]func() connect.Transform{"Sum": func() connect.Transform { return readable{sum().(stateful)} }}
+	return map[string]func() connect.Transform{"Sum": func() connect.Transform { return readable{Stateful: enginetest.Sum().(enginetest.Stateful)} }}
 }
 
 func TestReadState(t *testing.T) {
-	h := newHarness(t, map[string]string{"transforms": "sum,other", "transforms.sum.type": "Sum", "transforms.sum.state.name": "total", "transforms.other.type": "Plain"})
-	h.transforms = readableSums()
-	h.transforms["Plain"] = sum
-	out := h.topic("out")
+	h := enginetest.New(t, map[string]string{"transforms": "sum,other", "transforms.sum.type": "Sum", "transforms.sum.state.name": "total", "transforms.other.type": "Plain"})
+	h.Transforms = readableSums()
+	h.Transforms["Plain"] = enginetest.Sum
+	out := h.Topic("out")
 	for i := range 4 {
-		r := text(out, fmt.Sprintf("k%d=%d", i, i+5))
+		r := enginetest.Text(out, fmt.Sprintf("k%d=%d", i, i+5))
 		r.TaskPartition = int32(i)
-		h.source.add(r)
+		h.Source.Add(r)
 	}
-	h.source.add(text(out, "internal=1"))
-	r := h.run()
-	h.await(out, 5)
-	h.until("the state is committed", func() bool {
+	h.Source.Add(enginetest.Text(out, "internal=1"))
+	r := run(h)
+	h.Await(out, 5)
+	h.Until("the state is committed", func() bool {
 		got, _, err := stateEntries(r, taskstate.Query{Step: "sum"}, 0)
 		return len(got) == 4 && err == nil
 	})
@@ -113,35 +114,35 @@ func TestReadState(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			got, _, err := stateEntries(r, c.q, 0)
 			if c.q.Step == "smu" {
-				err = r.ReadState(t.Context(), c.q, nil)
+				err = r.State.ReadState(t.Context(), c.q, nil)
 			}
 			if !slices.Equal(got, c.want) || !errors.Is(err, c.err) {
 				t.Errorf("got %q, %v, want %q", got, err, c.want)
 			}
 		})
 	}
-	if got := r.StateSteps(); !slices.Equal(got, []string{"sum", "total", "other"}) {
+	if got := r.State.StateSteps(); !slices.Equal(got, []string{"sum", "total", "other"}) {
 		t.Errorf("the steps are %q", got)
 	}
-	r.stop()
-	if _, err := r.StateTables(); !errors.Is(err, taskstate.ErrClosed) {
+	r.Stop()
+	if _, err := r.State.StateTables(); !errors.Is(err, taskstate.ErrClosed) {
 		t.Errorf("after the end: %v", err)
 	}
-	if err := r.ReadState(t.Context(), taskstate.Query{Step: "sum"}, nil); !errors.Is(err, taskstate.ErrClosed) {
+	if err := r.State.ReadState(t.Context(), taskstate.Query{Step: "sum"}, nil); !errors.Is(err, taskstate.ErrClosed) {
 		t.Errorf("after the end: %v", err)
 	}
 }
 
 func TestReadStateInPages(t *testing.T) {
-	h := newHarness(t, map[string]string{"transforms": "sum", "transforms.sum.type": "Sum"})
-	h.transforms = readableSums()
-	out := h.topic("out")
+	h := enginetest.New(t, map[string]string{"transforms": "sum", "transforms.sum.type": "Sum"})
+	h.Transforms = readableSums()
+	out := h.Topic("out")
 	const n = 50
 	for i := range n {
-		h.source.add(text(out, fmt.Sprintf("k%d=1", i)))
+		h.Source.Add(enginetest.Text(out, fmt.Sprintf("k%d=1", i)))
 	}
-	r := h.run()
-	h.until("the state is committed", func() bool {
+	r := run(h)
+	h.Until("the state is committed", func() bool {
 		got, _, err := stateEntries(r, taskstate.Query{Step: "sum"}, 0)
 		return len(got) == n && err == nil
 	})
@@ -166,8 +167,8 @@ func TestReadStateInPages(t *testing.T) {
 			t.Errorf("the pages have %d entries, want %d", len(all), n)
 		}
 	}
-	h.source.add(text(out, "broken=1"))
-	h.until("the damaged entry is an error", func() bool {
+	h.Source.Add(enginetest.Text(out, "broken=1"))
+	h.Until("the damaged entry is an error", func() bool {
 		_, _, err := stateEntries(r, taskstate.Query{Step: "sum"}, 0)
 		return err != nil && strings.Contains(err.Error(), "the entry is corrupt")
 	})
@@ -178,18 +179,18 @@ func TestReadStateInPages(t *testing.T) {
 func TestReadsShowCommittedStateOnly(t *testing.T) {
 	for _, kind := range []string{"memory", "disk"} {
 		t.Run(kind, func(t *testing.T) {
-			h := newSumHarness(t, map[string]string{"state.store": kind})
-			h.transforms = readableSums()
+			h := enginetest.NewSumHarness(t, map[string]string{"state.store": kind})
+			h.Transforms = readableSums()
 			var armed atomic.Bool
 			reached, release := make(chan struct{}, 2), make(chan struct{})
-			h.crash = func(point string) {
+			h.Crash = func(point string) {
 				if point == "before-endtxn" && armed.Load() {
 					reached <- struct{}{}
 					<-release
 				}
 			}
-			out := h.topic("out")
-			want := func(r *running, when string, want ...string) {
+			out := h.Topic("out")
+			want := func(r *enginetest.Loop, when string, want ...string) {
 				t.Helper()
 				got, _, err := stateEntries(r, taskstate.Query{Step: "sum"}, 0)
 				slices.Sort(got)
@@ -197,28 +198,28 @@ func TestReadsShowCommittedStateOnly(t *testing.T) {
 					t.Errorf("%s: %q, %v, want %q", when, got, err, want)
 				}
 			}
-			h.source.add(text(out, "a=1"))
-			first := h.run()
-			h.until("the state is committed", func() bool {
+			h.Source.Add(enginetest.Text(out, "a=1"))
+			first := run(h)
+			h.Until("the state is committed", func() bool {
 				got, _, err := stateEntries(first, taskstate.Query{Step: "sum"}, 0)
 				return len(got) == 1 && err == nil
 			})
 			armed.Store(true)
-			h.source.add(text(out, "a=2"), text(out, "b=5"))
+			h.Source.Add(enginetest.Text(out, "a=2"), enginetest.Text(out, "b=5"))
 			<-reached
 			want(first, "in an open transaction", `"a"=1`)
-			h.stateDir = t.TempDir()
-			second := h.run()
+			h.StateDir = t.TempDir()
+			second := run(h)
 			<-reached
 			want(second, "after an aborted transaction", `"a"=1`)
 			armed.Store(false)
 			close(release)
-			h.until("the new transaction is committed", func() bool {
+			h.Until("the new transaction is committed", func() bool {
 				got, _, err := stateEntries(second, taskstate.Query{Step: "sum"}, 0)
 				return len(got) == 2 && err == nil
 			})
 			want(second, "after the commit", `"a"=3`, `"b"=5`)
-			if err := first.wait(); !errors.Is(err, commit.ErrFenced) {
+			if err := first.Wait(); !errors.Is(err, commit.ErrFenced) {
 				t.Errorf("the first instance ended with %v", err)
 			}
 		})
