@@ -68,9 +68,14 @@ func (o *Source) Moved(bytes int) {
 	o.tx.topicInputs = true
 }
 
-// MakeRoom closes the open transaction if it is full.
+// MakeRoom closes the open transaction if it is full. Between Begin and End the batch does not count, since the next transaction
+// would have it too.
 func (o *Source) MakeRoom() error {
-	if !o.full() {
+	limit := o.plan.Worker.TransactionBytes
+	if o.batch != nil {
+		limit = o.limit
+	}
+	if o.size() < int64(limit) && !o.flow.MemoryFull() {
 		return nil
 	}
 	return o.overflow()

@@ -48,7 +48,7 @@ type Inputs struct {
 	own      *pipeline.Input // of the connector
 
 	silence   silence
-	orderWait time.Duration // see orderWait
+	orderWait time.Duration // see longestOrderWait
 
 	cluster *kafka.Cluster
 	fetcher *kafka.OrderedFetcher // nil if there are no topics
@@ -168,6 +168,11 @@ func (ti *Inputs) Any() bool { return len(ti.all) > 0 }
 // partitions 0 or 1 says that the connector has none: then it meets all partitions of a topic.
 func (ti *Inputs) Open(ctx context.Context, own []int32, total int32) error {
 	ti.stages[0].own, ti.stages[0].total = own, max(total, 1)
+	if _, named := ti.task.(connect.TaskPartitioned); named && len(own) == 0 && total == 0 {
+		for _, st := range ti.stages {
+			st.own = nil // the topics of the connector do not exist yet, and no stage has state
+		}
+	}
 	for _, in := range ti.all {
 		if err := ti.openTopic(ctx, in); err != nil {
 			return err

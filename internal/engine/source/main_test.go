@@ -17,7 +17,9 @@ func TestMain(m *testing.M) { enginetest.Main(m) }
 // run runs the source of a harness.
 func run(h *enginetest.Harness) *enginetest.Loop {
 	h.T.Helper()
-	return h.Loop(func(ctx, hard context.Context, l *enginetest.Loop) error {
-		return source.Run(ctx, hard, source.Options{Options: l.Options, Flow: l.Flow, State: l.State, Running: &atomic.Pointer[connect.SourceTask]{}})
-	})
+	return h.Loop(loop)
+}
+
+func loop(ctx, hard context.Context, l *enginetest.Loop) error {
+	return source.Run(ctx, hard, source.Options{Options: l.Options, Flow: l.Flow, State: l.State, Running: &atomic.Pointer[connect.SourceTask]{}})
 }

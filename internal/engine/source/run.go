@@ -52,7 +52,7 @@ func Run(ctx, hard context.Context, o Options) error {
 		if err == nil {
 			return nil
 		}
-		if err := client.Recover(ctx, err); err != nil {
+		if err := client.Recover(ctx, err); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}

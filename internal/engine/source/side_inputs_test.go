@@ -3,6 +3,7 @@
 package source_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -398,4 +399,48 @@ type repartitioner struct{ enginetest.Stateful }
 
 func (repartitioner) Declare() connect.Declaration {
 	return connect.Declaration{Repartition: &connect.Repartition{Partitions: 1, IdleAfter: 1000}}
+}
+
+// The batch that waits for a side input is in each transaction meanwhile. It does not fill them.
+func TestSideInputBeforeALargeBatchIsNotCommittedOneByOne(t *testing.T) {
+	h, side, out := enginetest.WithSideInput(t, nil, false)
+	h.Worker.TransactionBytes = 10_000
+	h.Produce(side, 0, slices.Repeat([]string{"a"}, 50)...)
+	large := enginetest.Text(out, "main")
+	large.RawValue = make([]byte, 2*h.Worker.TransactionBytes) // its size in the batch
+	h.Source.Add(large)
+	r := run(h)
+	h.Await(out, 51)
+	r.Stop()
+	if n := h.Metrics.Commits.Load(); n > 2 {
+		t.Errorf("51 small records were committed in %d transactions", n)
+	}
+}
+
+// withoutTopics is the task of a source whose topics do not exist yet.
+type withoutTopics struct{ connect.SourceTask }
+
+func (withoutTopics) TaskPartitions() (own []int32, total int32) { return nil, 0 }
+
+// Such a task has no state, not even after a Repartition.
+func TestRepartitionWaitsForTheTopicsOfTheConnector(t *testing.T) {
+	for _, after := range []string{"Timers", "Sum", "Both"} {
+		t.Run(after, func(t *testing.T) {
+			h, table, _ := enginetest.WithSideInput(t, nil, true)
+			h.Produce(table, 0, "row")
+			h.Config["transforms"], h.Config["transforms.again.type"], h.Config["transforms.x.type"] = "again,x", "Again", after
+			h.Transforms["Timers"], h.Transforms["Sum"] = enginetest.ReleaseAt(nil), enginetest.Sum
+			h.Transforms["Again"] = func() connect.Transform { return repartitioner{enginetest.Sum().(enginetest.Stateful)} }
+			r := h.Loop(func(ctx, hard context.Context, l *enginetest.Loop) error {
+				newTask := l.Plan.Source.NewTask
+				l.Plan.Source.NewTask = func() connect.SourceTask { return withoutTopics{newTask()} }
+				return connect.Guard(func() error { return loop(ctx, hard, l) })
+			})
+			select {
+			case <-r.Started:
+			case <-r.Done:
+			}
+			r.Stop()
+		})
+	}
 }
