@@ -136,6 +136,10 @@ func (b *Builder) paramIndex(key string) int {
 // Default sets the default value; null removes it. The value is cloned. Build checks that it
 // matches the schema.
 func (b *Builder) Default(v Value) *Builder {
+	if SizeOf(v, maxSchemaSize) > maxSchemaSize { // a clone has a copy for each use of a shared part
+		b.fail(fmt.Errorf("build schema: the default takes more than %d MiB when it is written out; use a smaller one", maxSchemaSize>>20))
+		return b
+	}
 	b.s.def, b.s.hasDef = Clone(v), !v.IsNull()
 	return b
 }

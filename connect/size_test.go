@@ -68,3 +68,15 @@ func TestArenaGrowsOnlyAsAllowed(t *testing.T) {
 	}()
 	a.Values(1)
 }
+
+func TestALargeDefaultIsRefusedBeforeItIsCloned(t *testing.T) {
+	s, v := StringSchema, String(strings.Repeat("x", 1<<10))
+	for range 16 {
+		s, v = NewArray(s).MustBuild(), Array([]Value{v, v})
+	}
+	var err error
+	allocations := testing.AllocsPerRun(1, func() { _, err = NewArray(s.Elem()).Default(v).Build() })
+	if err == nil || !strings.Contains(err.Error(), "more than 16 MiB") || allocations > 100 {
+		t.Errorf("%v after %v allocations", err, allocations)
+	}
+}
