@@ -59,6 +59,17 @@ func TestContinuedLinesTakeLinearTime(t *testing.T) {
 	}
 }
 
+func TestSurrogatePairsAreOneCharacter(t *testing.T) {
+	for text, want := range map[string]string{
+		`\uD83D\uDE00`: "\U0001F600", `a\ud83d\ude00\u00e9b`: "a\U0001F600\u00e9b", `\u0041\u0042`: "AB",
+		`\uD83D\u0041`: "\uFFFDA", `\uD83D\uD83D\uDE00`: "\uFFFD\U0001F600", `\uDE00\uD83D`: "\uFFFD\uFFFD",
+	} {
+		if got, err := ParseProperties(text + "=" + text); err != nil || got[want] != want {
+			t.Errorf("%s is %q, %v; want %q", text, got, err, want)
+		}
+	}
+}
+
 func FuzzParseProperties(f *testing.F) {
 	f.Add("a=b\\\n c\n#x\n\\u0041:1")
 	f.Fuzz(func(t *testing.T, in string) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf16"
 
 	"github.com/connectd/connectd/internal/textfile"
 )
@@ -98,8 +100,15 @@ func unescape(s string) (string, error) {
 			if err != nil || i+5 > len(s) { // the value may be a password
 				return "", errors.New(`malformed \u escape: it needs four hexadecimal digits; write \\ for a backslash`)
 			}
-			b.WriteRune(rune(n))
+			r := rune(n)
 			i += 4
+			if next := s[i+1:]; len(next) >= 6 && next[:2] == `\u` { // two escapes may be a surrogate pair
+				low, err := strconv.ParseUint(next[2:6], 16, 16)
+				if both := utf16.DecodeRune(r, rune(low)); err == nil && both != unicode.ReplacementChar {
+					r, i = both, i+6
+				}
+			}
+			b.WriteRune(r)
 		default:
 			b.WriteByte(s[i])
 		}
