@@ -7,7 +7,11 @@ import (
 	"cmp"
 	"fmt"
 	"hash/maphash"
+	"math"
+	"math/big"
+	"math/rand/v2"
 	"slices"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/connectd/connectd/connect"
@@ -108,7 +112,7 @@ func hashOf(v connect.Value) (h uint64) {
 	case hasBytes(v):
 		return maphash.Bytes(hashSeed, v.Bytes())
 	case isNumber(v):
-		return maphash.Comparable(hashSeed, Float(v))
+		return hashOfNumber(v)
 	case isMap(v):
 		for i := range itemCount(v) {
 			key, value := entryOf(v, i)
@@ -122,6 +126,37 @@ func hashOf(v connect.Value) (h uint64) {
 		return h
 	}
 	return maphash.Comparable(hashSeed, [2]any{v.Int(), v.Bool()})
+}
+
+// hashPrime is the modulus of hashOfNumber. It is random, so that nobody can choose numbers that collide.
+var hashPrime = sync.OnceValue(func() *big.Int {
+	p := new(big.Int).SetUint64(rand.Uint64()>>3 | 1<<61 | 1)
+	for !p.ProbablyPrime(0) {
+		p.Add(p, big.NewInt(2))
+	}
+	return p
+})
+
+// hashOfNumber returns the exact value modulo a prime. That is the same for all kinds and scales, and differs for numbers that
+// round to the same float.
+func hashOfNumber(v connect.Value) uint64 {
+	if p := hashPrime().Int64(); v.IsInt() {
+		return uint64((v.Int()%p + p) % p)
+	} else if f := v.Float(); isFloat(v) && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
+		return uint64((int64(f) + p) % p)
+	}
+	var digits *big.Int
+	var base, exponent int64
+	if d := v.Decimal(); d != nil {
+		digits, base, exponent = d.Unscaled, 10, -int64(d.Scale)
+	} else if f := v.Float(); math.IsNaN(f) || math.IsInf(f, 0) {
+		return maphash.Comparable(hashSeed, f) // random for NaN, which equals nothing
+	} else {
+		mantissa, exp := math.Frexp(f)
+		digits, base, exponent = big.NewInt(int64(mantissa*(1<<53))), 2, int64(exp-53)
+	}
+	h := new(big.Int).Exp(big.NewInt(base), big.NewInt(exponent), hashPrime())
+	return h.Mod(h.Mul(h, digits), hashPrime()).Uint64()
 }
 
 // entryOf returns the i-th member of a map or struct.

@@ -4,6 +4,8 @@ package expr
 
 import (
 	"errors"
+	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -548,5 +550,33 @@ func TestMapsWithOtherKeysAreComparedInLinearTime(t *testing.T) {
 				t.Errorf("%s: the order of members counts, or their values do not", name)
 			}
 		})
+	}
+}
+
+func TestDecimalKeysThatRoundToOneFloatAreComparedInLinearTime(t *testing.T) {
+	const n = 10_000
+	entries, reversed := make([]connect.MapEntry, n), make([]connect.MapEntry, n)
+	for i := range int64(n) {
+		u := new(big.Int).Add(pow10(40), big.NewInt(i))
+		entries[i].Key = connect.DecimalValue(&connect.Decimal{Unscaled: u})
+		reversed[n-1-i].Key = connect.DecimalValue(&connect.Decimal{Unscaled: new(big.Int).Mul(u, big.NewInt(10)), Scale: 1})
+	}
+	testkit.BoundedWork(t, func() {
+		if !equal(connect.Map(entries), connect.Map(reversed)) {
+			t.Error("the order or the scale of keys counts")
+		}
+	})
+}
+
+func TestEqualNumbersHaveOneHash(t *testing.T) {
+	for text, v := range map[string]connect.Value{
+		"0.00": connect.Float64(math.Copysign(0, -1)), "-7.0": connect.Int8(-7), "-3e2": connect.Float64(-300), "-0.3750": connect.Float32(-0.375),
+		"-9223372036854775808": connect.Int64(math.MinInt64), "9223372036854775807.0": connect.Int64(math.MaxInt64), "1e22": connect.Float64(1e22),
+	} {
+		d, err := connect.ParseDecimal(text)
+		testkit.Must(t, err)
+		if w := connect.DecimalValue(d); !equal(v, w) || hashOf(v) != hashOf(w) {
+			t.Errorf("%s differs from the %s", text, v.Kind())
+		}
 	}
 }
