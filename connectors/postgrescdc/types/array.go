@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/connectd/connectd/internal/budget"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/pgvalue"
 )
@@ -213,6 +215,14 @@ func isNull(word []byte) bool {
 // maxDimensions is the limit of PostgreSQL.
 const maxDimensions = 6
 
+// A binary numeric of ten bytes can have 147,000 digits. A binary array may therefore take arrayFactor times its length and
+// arraySlack of the arena, and all arrays in an arena [budget.Record].
+const (
+	arrayFactor = 32
+	arraySlack  = 16 << 20
+	errExpands  = pgvalue.Malformed("takes too much memory when its numbers are written out; use fewer digits, or add the column to column.exclude.list")
+)
+
 func (d array) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	if !d.binaryElem {
 		return connect.Null(), errNoBinary
@@ -238,22 +248,26 @@ func (d array) binary(a *connect.Arena, data []byte) (connect.Value, error) {
 	if d.levels > 0 && d.levels != dims {
 		return connect.Null(), errDimensions
 	}
-	v, rest, err := d.binaryLevel(a, rest[8*dims:], sizes[:dims], 1)
+	most := min(a.Grown()+arrayFactor*len(data)+arraySlack, budget.Record)
+	v, rest, err := d.binaryLevel(a, rest[8*dims:], sizes[:dims], most)
 	if err == nil && len(rest) != 0 {
 		err = pgvalue.ErrTrailing
 	}
 	return v, err
 }
 
-func (d array) binaryLevel(a *connect.Arena, data []byte, sizes []int, depth int) (connect.Value, []byte, error) {
+func (d array) binaryLevel(a *connect.Arena, data []byte, sizes []int, most int) (connect.Value, []byte, error) {
 	values := a.Values(sizes[0])
 	for i := range values {
 		var v connect.Value
 		var err error
 		if len(sizes) > 1 {
-			v, data, err = d.binaryLevel(a, data, sizes[1:], depth+1)
+			v, data, err = d.binaryLevel(a, data, sizes[1:], most)
 		} else {
 			v, data, err = d.binaryItem(a, data)
+		}
+		if err == nil && a.Grown() > most {
+			err = errExpands
 		}
 		if err != nil {
 			return connect.Null(), nil, err

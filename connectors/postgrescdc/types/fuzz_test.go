@@ -3,11 +3,15 @@
 package types
 
 import (
+	"encoding/binary"
+	"errors"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/connectd/connectd/internal/budget"
 
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/testkit"
@@ -158,6 +162,37 @@ func FuzzTexts(f *testing.F) { fuzzDecoders(f, "texts") }
 func FuzzShapes(f *testing.F) { fuzzDecoders(f, "shapes") }
 
 func FuzzContainers(f *testing.F) { fuzzDecoders(f, "containers") }
+
+func TestBinaryArraysOfNumbersAreBounded(t *testing.T) {
+	numbers := func(n int, weight, scale uint16) (data []byte) { // each is 10000^weight
+		for _, word := range []uint32{1, 0, oidNumeric, uint32(n), 1} {
+			data = binary.BigEndian.AppendUint32(data, word)
+		}
+		for range n {
+			for _, word := range []uint16{0, 10, 1, weight, 0, scale, 1} {
+				data = binary.BigEndian.AppendUint16(data, word)
+			}
+		}
+		return data
+	}
+	for _, mode := range []string{"precise", "string", "double"} {
+		p, err := Plan(Column{Name: "amounts", Type: oidNumeric + oidTestArrays, TypMod: noMod}, testCatalog(), Modes{Decimal: mode})
+		testkit.Must(t, err)
+		for _, everyday := range [][]byte{numbers(200_000, 2, 18), numbers(1000, 125, 500), numbers(1, 32767, 16383)} {
+			_, err := p.Binary(new(connect.Arena), everyday)
+			testkit.Must(t, err)
+		}
+		var empty, filled connect.Arena
+		filled.Bytes(budget.Record - 1<<20) // by other columns of the row
+		for a, n := range map[*connect.Arena]int{&empty: 10_000, &filled: 500} {
+			before := a.Grown()
+			_, err := p.Binary(a, numbers(n, 0, 16383))
+			if !errors.Is(err, errExpands) || !strings.Contains(err.Error(), "column amounts") || a.Grown()-before > 64<<20 {
+				t.Errorf("%s, %d numbers: %v after %d bytes", mode, n, err, a.Grown()-before)
+			}
+		}
+	}
+}
 
 // TestLargeValues: memory is in proportion to the input for values that have many parts.
 func TestLargeValues(t *testing.T) {
