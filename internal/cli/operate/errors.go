@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/connectd/connectd/connect"
+
 	"github.com/spf13/cobra"
 
 	"github.com/connectd/connectd/internal/cli/client"
@@ -84,6 +86,13 @@ func (s *session) errors(ctx context.Context, name string, limit int, columns []
 		return s.Suggest(ctx, name, err)
 	}
 	queue := config["errors.deadletterqueue.topic.name"]
+	if connect.Placeholder.MatchString(queue) { // only the worker can resolve it
+		var pipeline status.Pipeline
+		if err := s.Get(ctx, client.Path("connectd", "v1", "connectors", name, "pipeline"), &pipeline); err != nil {
+			return err
+		}
+		queue = pipeline.DeadLetterQueue
+	}
 	if queue == "" && s.skipsAll(ctx, name) {
 		return exit.Invalidf("%s has no dead letter queue, and all records would go to one: connectd describe %s shows why it has failed", name, name)
 	}

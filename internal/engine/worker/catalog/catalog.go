@@ -5,6 +5,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -137,7 +138,11 @@ func NoStep(name, step string, steps []string) error {
 
 // RepartitionTopics returns the topics between the transforms of a connector.
 func (c *Catalog) RepartitionTopics(name string, config map[string]string) (out []string) {
-	described, err := c.Describe(name, config)
+	resolved := maps.Clone(config)
+	for key := range config {
+		resolved[key] = c.resolved(config, key)
+	}
+	described, err := c.Describe(name, resolved)
 	if err != nil {
 		return nil // the records of a connector with an invalid configuration have other topics
 	}
@@ -150,14 +155,19 @@ func (c *Catalog) RepartitionTopics(name string, config map[string]string) (out 
 }
 
 // NamedTopics returns the topics that the common settings of a connector name.
-func NamedTopics(config map[string]string) []string {
-	return append(list(config["topics"]), config["topic"], config["errors.deadletterqueue.topic.name"])
+func (c *Catalog) NamedTopics(config map[string]string) []string {
+	return append(list(c.resolved(config, "topics")), strings.TrimSpace(c.resolved(config, "topic")), c.Queue(config))
 }
 
 // Queue returns the dead letter queue of a connector; "" for none.
 func (c *Catalog) Queue(config map[string]string) string {
-	queue, _ := c.Providers.ResolveValue(config["errors.deadletterqueue.topic.name"]) // tasks report the error
-	return strings.TrimSpace(queue)
+	return strings.TrimSpace(c.resolved(config, "errors.deadletterqueue.topic.name"))
+}
+
+// resolved returns a setting as tasks read it. A placeholder whose provider fails stays as it is: tasks report the error.
+func (c *Catalog) resolved(config map[string]string, key string) string {
+	value, _ := c.Providers.ResolveValue(config[key])
+	return value
 }
 
 // ActiveTopics returns the topics that a connector uses. The status topic also has its dead letter queue if it has created

@@ -129,7 +129,7 @@ func (p *Replayer) newRun(ctx context.Context, name, to string) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{Replayer: p, name: name, queue: s.Config["errors.deadletterqueue.topic.name"], to: to, topics: map[string]kafka.Topic{}, foreign: s.Config["source.cluster.bootstrap.servers"] != ""}
+	r := &run{Replayer: p, name: name, queue: p.Catalog.Queue(s.Config), to: to, topics: map[string]kafka.Topic{}, foreign: s.Config["source.cluster.bootstrap.servers"] != ""}
 	if r.queue == "" {
 		return nil, problem.BadRequest("Connector %s has no dead letter queue: errors.deadletterqueue.topic.name is not set", name)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/engine/secrets"
+
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/state"
@@ -64,6 +66,17 @@ func TestOriginOfErrorRecords(t *testing.T) {
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v comes from %q", c, got)
 		}
+	}
+}
+
+func TestReplayResolvesTheNameOfTheQueue(t *testing.T) {
+	s, r := start(t)
+	ctx, queue := testkit.Deadline(t), brokertest.Topic(t, "failed")
+	s.Catalog.Providers = secrets.Providers{"env": func(string, string) (string, bool, error) { return queue, true, nil }}
+	s.Put(t, "c", source("errors.deadletterqueue.topic.name", "${env:Q}"), topics.Started)
+	testkit.Must(t, r.Topics.Write(ctx, queue, browse.NewRecords{Create: true}))
+	if got, err := r.Replay(ctx, "c", ReplayRequest{All: true}); err != nil || got.Topic != queue {
+		t.Errorf("replayed %+v; error %v", got, err)
 	}
 }
 

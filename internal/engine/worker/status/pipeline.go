@@ -121,7 +121,7 @@ func (r *Reporter) Pipeline(name string) (Pipeline, error) {
 		return Pipeline{}, problem.Internal("Cannot describe connector %s: %v", name, hidden.HideInError(err))
 	}
 	out := Pipeline{
-		Topics: r.Catalog.ActiveTopics(r.Statuses, name), Steps: []Step{}, DeadLetterQueue: s.Config["errors.deadletterqueue.topic.name"],
+		Topics: r.Catalog.ActiveTopics(r.Statuses, name), Steps: []Step{}, DeadLetterQueue: r.Catalog.Queue(s.Config),
 		Activity: r.Activity(name),
 	}
 	out.From, out.To = plan.Endpoints(r.Catalog.Plugins, r.Catalog.Masker().For(s.Config).Config(s.Config))

@@ -17,9 +17,11 @@ import (
 func TestPipeline(t *testing.T) {
 	s, registry := catalogtest.Open(t), metrics.NewRegistry(nil)
 	s.Catalog.Plugins.Transforms = transforms.Plugins()
-	s.Catalog.Providers = secrets.Providers{"env": func(string, string) (string, bool, error) { return "verysecret", true, nil }}
+	s.Catalog.Providers = secrets.Providers{"env": func(_, key string) (string, bool, error) {
+		return map[string]string{"X": "verysecret", "Q": "dead"}[key], true, nil
+	}}
 	r := &Reporter{Catalog: s.Catalog, Statuses: s.Statuses, Metrics: registry}
-	s.Put(t, "c", catalogtest.Source("topic", "out", "errors.deadletterqueue.topic.name", "dead", "transforms", "f",
+	s.Put(t, "c", catalogtest.Source("topic", "out", "errors.deadletterqueue.topic.name", "${env:Q}", "transforms", "f",
 		"transforms.f.type", "Filter", "transforms.f.condition", "value.x != '${env:X}'"), topics.Started)
 	task := registry.Task("c", 0)
 	task.Puts.Add(2) // a source has none of its own

@@ -106,7 +106,7 @@ func (a *Admin) DeleteTopic(ctx context.Context, topic string) error {
 	}
 	for _, name := range a.Catalog.Names() {
 		s, _ := a.Catalog.Connector(name)
-		if slices.Contains(slices.Concat(catalog.NamedTopics(s.Config), a.Statuses.Topics(name), a.Catalog.RepartitionTopics(name, s.Config)), topic) {
+		if slices.Contains(slices.Concat(a.Catalog.NamedTopics(s.Config), a.Statuses.Topics(name), a.Catalog.RepartitionTopics(name, s.Config)), topic) {
 			return problem.Conflict("Connector %s uses topic %s: delete the connector first", name, topic)
 		}
 	}

@@ -3,7 +3,11 @@
 package topicadmin
 
 import (
+	"slices"
 	"testing"
+
+	"github.com/connectd/connectd/internal/engine/secrets"
+	"github.com/connectd/connectd/transforms"
 
 	"github.com/connectd/connectd/internal/broker/brokertest"
 	"github.com/connectd/connectd/internal/engine/browse"
@@ -33,5 +37,24 @@ func TestOnlyUnusedTopicsCanBeDeleted(t *testing.T) {
 		if err := a.DeleteTopic(ctx, name); catalogtest.Code(err) != want {
 			t.Errorf("%s: %v, want status %d", name, err, want)
 		}
+	}
+}
+
+func TestTopicsThatPlaceholdersNameAreInUse(t *testing.T) {
+	s := catalogtest.Open(t)
+	s.Catalog.Plugins.Transforms = transforms.Plugins()
+	s.Catalog.Providers = secrets.Providers{"env": func(_, key string) (string, bool, error) { return key, true, nil }}
+	a := &Admin{Catalog: s.Catalog, Cluster: s.Cluster, Statuses: s.Statuses}
+	s.Put(t, "c", catalogtest.Source("topics", "${env:a,b}", "topic", "${env:out}", "errors.deadletterqueue.topic.name", "${env:dead}"), topics.Started)
+	for _, topic := range []string{"a", "b", "out", "dead"} {
+		if err := a.DeleteTopic(testkit.Deadline(t), topic); catalogtest.Code(err) != 409 {
+			t.Errorf("%s: %v, want status 409", topic, err)
+		}
+	}
+	between := func(kind string) []string {
+		return s.Catalog.RepartitionTopics("c", catalogtest.Source("name", "c", "transforms", "r", "transforms.r.type", kind))
+	}
+	if got, want := between("${env:Repartition}"), between("Repartition"); len(want) != 1 || !slices.Equal(got, want) {
+		t.Errorf("the topics between transforms are %v, want %v", got, want)
 	}
 }
