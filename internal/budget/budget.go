@@ -27,6 +27,17 @@ const (
 	Step, Compare = 128, 2
 )
 
+// Cache is how many bytes of schemas a cache keeps, counted as their texts and [connect.Schema.Size].
+const Cache = 64 << 20
+
+// SchemaSize is what a schema counts in a cache. It may be nil.
+func SchemaSize(s *connect.Schema) int {
+	if s == nil {
+		return 0
+	}
+	return s.Size()
+}
+
 // Reasons is how many reasons a comparison of schemas reports.
 const Reasons = 100
 

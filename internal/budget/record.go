@@ -16,6 +16,14 @@ const Record = 512 << 20
 // largest numeric of PostgreSQL has 60 KiB.
 const Decimal = 64 << 10
 
+// DecimalOf is [connect.DecimalFromBytes] for bytes from outside. It refuses more than [Decimal] of them.
+func DecimalOf(unscaled []byte, scale int32) (connect.Value, error) {
+	if len(unscaled) > Decimal {
+		return connect.Null(), fmt.Errorf("a decimal of %d bytes, at most %d", len(unscaled), Decimal)
+	}
+	return connect.DecimalValue(connect.DecimalFromBytes(unscaled, scale)), nil
+}
+
 // Value checks the size that a decoded value has when it is written out. A schema can make that much larger than the message,
 // with names, symbols and defaults that each element repeats. elements is an upper bound of the elements in the message,
 // usually its length. The value is only looked at if both message and schema are large, or if there is no schema.

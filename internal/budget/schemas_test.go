@@ -336,3 +336,26 @@ func TestMembersInAnotherOrderAreFoundInLinearTime(t *testing.T) {
 		})
 	}
 }
+
+func TestLongDecimalsAreRefused(t *testing.T) {
+	read := func(f formatCase, text, body string) (*connect.Schema, error) {
+		b := newBench(t)
+		id, _ := b.register(f, "", text)
+		s, _, err := b.converter(f, nil).ToConnect(new(connect.Arena), "in", message(id, body))
+		return s, err
+	}
+	field := func(b string) string { return string(binary.AppendUvarint([]byte{0x0a}, uint64(len(b)))) + b }
+	for n, want := range map[int]string{budget.Decimal: "<nil>", budget.Decimal + 1: "a decimal of 65537 bytes"} {
+		digits := strings.Repeat("a", n)
+		_, err := read(protobufFormat, `syntax = "proto3"; import "confluent/type/decimal.proto"; message R {confluent.type.Decimal d = 1;}`, "\x00"+field(field(digits)))
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("Protobuf, %d bytes: %.300v", n, err)
+		}
+		s, err := read(avroFormat, `{"type":"record","name":"R","fields":[{"name":"d","default":"`+digits+
+			`","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}}]}`, "\x02a")
+		testkit.Must(t, err)
+		if _, has := s.Fields()[0].Schema.Default(); has != (n == budget.Decimal) { // as any default that does not fit
+			t.Errorf("an Avro default of %d bytes is kept: %t", n, has)
+		}
+	}
+}

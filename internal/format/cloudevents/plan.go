@@ -103,7 +103,7 @@ func (c *Converter) planFor(s *connect.Schema, record *connect.Struct) (*plan, *
 		return nil, nil, err
 	}
 	c.plan = p
-	c.plans.Put(s, p)
+	c.plans.Put(s, p, s.Size())
 	return p, source, nil
 }
 

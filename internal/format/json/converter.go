@@ -128,7 +128,7 @@ func (j *Converter) open(dst []byte, s *connect.Schema) ([]byte, error) {
 			return dst, payload.AsDataError(err)
 		}
 		text = append(made, `,"payload":`...)
-		j.texts.put(s, text)
+		j.texts.put(s, text, len(text)+s.Size())
 	}
 	j.lastWritten, j.lastWrittenText = s, text
 	return append(dst, text...), nil
@@ -303,7 +303,7 @@ func (j *Converter) schemaOf(e envelope) (*connect.Schema, error) {
 		if s, err = readSchema(e.schema, j.read.defaults); err != nil {
 			return nil, err
 		}
-		j.schemas.put(string(e.schemaText), s)
+		j.schemas.put(string(e.schemaText), s, len(e.schemaText)+budget.SchemaSize(s))
 	}
 	j.lastRead, j.lastReadText = s, bytes.Clone(e.schemaText)
 	return s, nil

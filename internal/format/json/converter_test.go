@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/connectd/connectd/internal/budget"
+	"github.com/connectd/connectd/internal/testkit"
+
 	"github.com/connectd/connectd/connect"
 )
 
@@ -224,10 +227,10 @@ func TestAppendInt(t *testing.T) {
 
 func TestLRUDropsWhatWasNotUsed(t *testing.T) {
 	l := newLRU[string, int](2)
-	l.put("a", 1)
-	l.put("b", 2)
+	l.put("a", 1, 0)
+	l.put("b", 2, 0)
 	l.get("a")
-	l.put("c", 3)
+	l.put("c", 3, 0)
 	if _, ok := l.get("b"); ok {
 		t.Error("the entry used least is still there")
 	}
@@ -235,9 +238,26 @@ func TestLRUDropsWhatWasNotUsed(t *testing.T) {
 		t.Error("an entry in use was dropped")
 	}
 	none := newLRU[string, int](0)
-	none.put("a", 1)
+	none.put("a", 1, 0)
 	if _, ok := none.get("a"); ok {
 		t.Error("a cache of size 0 keeps entries")
+	}
+}
+
+func TestCachesAreBoundedInBytes(t *testing.T) {
+	const size = 4 << 20
+	c, doc := newConverter(t, nil), strings.Repeat("x", size)
+	for i := range budget.Cache/size + 1 {
+		s := connect.NewStruct("").Version(int32(i + 1)).Doc(doc).MustBuild()
+		data, _, err := c.FromConnect(nil, "t", s, connect.StructValue(&connect.Struct{Schema: s}))
+		testkit.Must(t, err)
+		_, _, err = c.ToConnect(new(connect.Arena), "t", data)
+		testkit.Must(t, err)
+	}
+	for name, n := range map[string]int{"texts": len(c.texts.byKey), "schemas": len(c.schemas.byKey), "plans": len(c.write.plans)} {
+		if n == 0 || n*size > budget.Cache {
+			t.Errorf("%d %s of %d bytes are kept", n, name, size)
+		}
 	}
 }
 

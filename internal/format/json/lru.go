@@ -4,11 +4,14 @@ package connectjson
 
 import (
 	"container/list"
+
+	"github.com/connectd/connectd/internal/budget"
 )
 
-// lru keeps the most recently used entries.
+// lru keeps the most recently used entries, of [budget.Cache] bytes at most.
 type lru[K comparable, V any] struct {
 	most  int
+	bytes int
 	order *list.List // of *lruEntry, the most recently used first
 	byKey map[K]*list.Element
 }
@@ -16,6 +19,7 @@ type lru[K comparable, V any] struct {
 type lruEntry[K comparable, V any] struct {
 	key   K
 	value V
+	bytes int
 }
 
 func newLRU[K comparable, V any](most int) *lru[K, V] {
@@ -32,14 +36,15 @@ func (l *lru[K, V]) get(key K) (V, bool) {
 	return e.Value.(*lruEntry[K, V]).value, true
 }
 
-func (l *lru[K, V]) put(key K, value V) {
+func (l *lru[K, V]) put(key K, value V, bytes int) {
 	if l.most <= 0 {
 		return
 	}
-	if l.order.Len() >= l.most {
-		oldest := l.order.Back()
-		delete(l.byKey, oldest.Value.(*lruEntry[K, V]).key)
-		l.order.Remove(oldest)
+	l.bytes += bytes
+	for l.order.Len() >= l.most || l.order.Len() > 0 && l.bytes > budget.Cache {
+		oldest := l.order.Remove(l.order.Back()).(*lruEntry[K, V])
+		delete(l.byKey, oldest.key)
+		l.bytes -= oldest.bytes
 	}
-	l.byKey[key] = l.order.PushFront(&lruEntry[K, V]{key, value})
+	l.byKey[key] = l.order.PushFront(&lruEntry[K, V]{key, value, bytes})
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/budget"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/format/payload"
 	"github.com/connectd/connectd/internal/java/javanum"
@@ -20,6 +22,7 @@ type payloadWriter struct {
 	defaults bool // null is written as the default
 
 	plans map[*connect.Schema]*structPlan
+	bytes int         // of the schemas in plans
 	last  *structPlan // consecutive records usually have the same schema
 }
 
@@ -182,10 +185,10 @@ func (w *payloadWriter) plan(s *connect.Schema) *structPlan {
 	p := w.plans[s]
 	if p == nil {
 		p = newStructPlan(s)
-		if w.plans == nil || len(w.plans) >= mostPlans {
-			w.plans = make(map[*connect.Schema]*structPlan)
+		if w.plans == nil || len(w.plans) >= mostPlans || w.bytes+s.Size() > budget.Cache {
+			w.plans, w.bytes = make(map[*connect.Schema]*structPlan), 0
 		}
-		w.plans[s] = p
+		w.plans[s], w.bytes = p, w.bytes+s.Size()
 	}
 	w.last = p
 	return p

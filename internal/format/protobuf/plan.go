@@ -52,7 +52,7 @@ func (o Options) Decoder(from registered.Schema, version int) (registered.Decode
 		*readPlan
 		err error
 	}
-	plans := map[string]planned{}
+	plans, bytes := map[string]planned{}, 0
 	return func(a *connect.Arena, data []byte) (*connect.Schema, connect.Value, error) {
 		indexes, message, err := splitIndexes(data)
 		if err != nil {
@@ -60,10 +60,13 @@ func (o Options) Decoder(from registered.Schema, version int) (registered.Decode
 		}
 		p, known := plans[string(indexes)]
 		if !known {
-			if len(plans) == maxPlans {
+			if len(plans) == maxPlans || bytes > budget.Cache {
 				clear(plans)
+				bytes = 0
 			}
-			p.readPlan, p.err = o.plan(file, indexes, version)
+			if p.readPlan, p.err = o.plan(file, indexes, version); p.err == nil {
+				bytes += budget.SchemaSize(p.schema)
+			}
 			plans[string(indexes)] = p
 		}
 		if p.err != nil {

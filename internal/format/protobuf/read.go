@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/connectd/connectd/internal/budget"
+
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/connectd/connectd/connect"
@@ -329,7 +331,11 @@ func readLogical(k kind, data []byte) (connect.Value, error) {
 		if len(unscaled) == 0 {
 			unscaled = []byte{0}
 		}
-		return connect.DecimalValue(connect.DecimalFromBytes(unscaled, int32(n[3]))), nil
+		v, err := budget.DecimalOf(unscaled, int32(n[3]))
+		if err != nil {
+			return v, payload.Errorf("%v", err)
+		}
+		return v, nil
 	case kindDate:
 		t := time.Date(int(n[1]), time.Month(n[2]), int(n[3]), 0, 0, 0, 0, time.UTC)
 		if t.Year() != int(n[1]) || int64(t.Month()) != n[2] || int64(t.Day()) != n[3] {

@@ -2,35 +2,45 @@
 
 package registered
 
+import "github.com/connectd/connectd/internal/budget"
+
 // Cache keeps at least the entries that were used last, and at most twice its size. It has two
 // generations: when the young one is full it becomes the old one, and the previous old one is
-// dropped.
+// dropped. A generation is also full at [budget.Cache] bytes.
 type Cache[K comparable, V any] struct {
 	size       int
-	young, old map[K]V
+	bytes      int // of young
+	young, old map[K]cached[V]
+}
+
+type cached[V any] struct {
+	value V
+	bytes int
 }
 
 // NewCache returns an empty cache.
 func NewCache[K comparable, V any](size int) *Cache[K, V] {
-	return &Cache[K, V]{size: max(size, 1), young: map[K]V{}}
+	return &Cache[K, V]{size: max(size, 1), young: map[K]cached[V]{}}
 }
 
 // Get returns an entry.
 func (c *Cache[K, V]) Get(key K) (V, bool) {
-	if v, ok := c.young[key]; ok {
-		return v, true
+	if e, ok := c.young[key]; ok {
+		return e.value, true
 	}
-	v, ok := c.old[key]
+	e, ok := c.old[key]
 	if ok {
-		c.Put(key, v)
+		c.Put(key, e.value, e.bytes)
 	}
-	return v, ok
+	return e.value, ok
 }
 
-// Put adds or replaces an entry.
-func (c *Cache[K, V]) Put(key K, v V) {
-	if _, known := c.young[key]; !known && len(c.young) >= c.size {
-		c.old, c.young = c.young, make(map[K]V, c.size)
+// Put adds or replaces an entry, which keeps schemas of this many bytes in memory.
+func (c *Cache[K, V]) Put(key K, v V, bytes int) {
+	c.bytes += bytes - c.young[key].bytes
+	delete(c.young, key)
+	if len(c.young) >= c.size || c.bytes > budget.Cache {
+		c.old, c.young, c.bytes = c.young, map[K]cached[V]{}, bytes
 	}
-	c.young[key] = v
+	c.young[key] = cached[V]{v, bytes}
 }

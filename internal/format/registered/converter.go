@@ -47,6 +47,7 @@ type targetKey struct {
 type target struct {
 	Target
 	of    *connect.Schema
+	bytes int // of that schema, and of the texts that were fetched for it
 	until time.Time
 	err   error
 }
@@ -60,6 +61,9 @@ type readKey struct {
 type reading struct {
 	key    readKey
 	decode Decoder
+	bytes  int             // of the texts that were fetched, and of the schemas that decode has returned
+	last   *connect.Schema // of the latest message
+	seen   map[uint64]bool // the hashes of those schemas
 	until  time.Time
 	err    error
 }
@@ -73,7 +77,7 @@ type Converter struct {
 	settings    Settings
 	planner     Planner
 	encodesNull bool
-	registry    Registry
+	registry    *metered
 
 	writes  *Cache[writeKey, *writing]
 	targets *Cache[targetKey, *target]
@@ -85,7 +89,7 @@ type Converter struct {
 
 // Close closes the registry, if it can be closed.
 func (c *Converter) Close() error {
-	if closer, ok := c.registry.(io.Closer); ok {
+	if closer, ok := c.registry.Registry.(io.Closer); ok {
 		return closer.Close()
 	}
 	return nil
@@ -151,7 +155,7 @@ func (c *Converter) findWriting(key writeKey) (*writing, error) {
 				t.until = w.until // the latest version may be another one by then
 			}
 		}
-		c.writes.Put(key, w)
+		c.writes.Put(key, w, t.bytes)
 	}
 	c.writing = w
 	return w, nil
@@ -165,7 +169,7 @@ func (c *Converter) findTarget(key writeKey) *target {
 		k.subject, err = c.settings.Subject(key.topic, name)
 	}
 	if err != nil {
-		return &target{err: err, until: c.validity(err, false)}
+		return &target{bytes: budget.SchemaSize(key.schema), err: err, until: c.validity(err, false)}
 	}
 	if key.schema != nil {
 		k.hash = key.schema.Hash()
@@ -174,13 +178,15 @@ func (c *Converter) findTarget(key writeKey) *target {
 		return t
 	}
 	t := &target{of: key.schema}
+	c.registry.fetched = 0
 	t.err = c.settings.ask(func(ctx context.Context) (err error) {
 		t.Target, err = aim(ctx, k.subject)
 		return err
 	})
+	t.bytes = budget.SchemaSize(key.schema) + c.registry.fetched
 	if !connect.IsRetriable(t.err) {
 		t.until = c.validity(t.err, c.settings.UseLatest && !c.settings.AutoRegister)
-		c.targets.Put(k, t)
+		c.targets.Put(k, t, t.bytes)
 	}
 	return t
 }
@@ -213,6 +219,9 @@ func (c *Converter) Read(a *connect.Arena, topic string, id uint32, body []byte)
 		return nil, connect.Null(), c.planner.ReadError(topic, r.err)
 	}
 	s, v, err := r.decode(a, body)
+	if s != r.last && s != nil {
+		c.count(r, s)
+	}
 	if err == nil {
 		err = budget.Value(s, v, headerSize+len(body))
 	}
@@ -222,11 +231,21 @@ func (c *Converter) Read(a *connect.Arena, topic string, id uint32, body []byte)
 	return s, v, nil
 }
 
+// count adds the schema of a message to the size of its reading. It can be much larger than the text, and a Decoder may keep
+// one for each type in the text.
+func (c *Converter) count(r *reading, s *connect.Schema) {
+	if r.last = s; !r.seen[s.Hash()] {
+		r.seen[s.Hash()], r.bytes = true, r.bytes+s.Size()
+		c.reads.Put(r.key, r, r.bytes)
+	}
+}
+
 func (c *Converter) findReading(key readKey) (*reading, error) {
 	r, ok := c.reads.Get(key)
 	if !ok || c.expired(r.until) {
 		key.topic = strings.Clone(key.topic) // it may be part of the batch
-		r = &reading{key: key}
+		r = &reading{key: key, seen: map[uint64]bool{}}
+		c.registry.fetched = 0
 		r.err = c.settings.ask(func(ctx context.Context) (err error) {
 			r.decode, err = c.planner.Decoder(ctx, key.topic, int(key.id))
 			return err
@@ -235,7 +254,8 @@ func (c *Converter) findReading(key readKey) (*reading, error) {
 			return nil, r.err
 		}
 		r.until = c.validity(r.err, c.planner.ReadsLatest())
-		c.reads.Put(key, r)
+		r.bytes = c.registry.fetched
+		c.reads.Put(key, r, r.bytes)
 	}
 	c.reading = r
 	return r, nil

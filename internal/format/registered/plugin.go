@@ -67,9 +67,10 @@ func (o Options) NewConverter(c connect.ConverterContext, planner func(*Settings
 		return nil, fmt.Errorf("open schema registry: %w", err)
 	}
 	s := newSettings(c)
-	p := planner(&s, r)
+	m := &metered{Registry: r}
+	p := planner(&s, m)
 	return &Converter{
-		Now: time.Now, settings: s, planner: p, encodesNull: p.EncodesNull(), registry: r,
+		Now: time.Now, settings: s, planner: p, encodesNull: p.EncodesNull(), registry: m,
 		writes:  NewCache[writeKey, *writing](s.cacheSize),
 		targets: NewCache[targetKey, *target](s.latestSize),
 		reads:   NewCache[readKey, *reading](s.cacheSize),

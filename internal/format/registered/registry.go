@@ -30,6 +30,24 @@ type Registry interface {
 	Version(ctx context.Context, subject string, version int) (id, number int, text string, refs []Reference, err error)
 }
 
+// metered counts the bytes of the texts that are fetched. What is made of them stays in a cache.
+type metered struct {
+	Registry
+	fetched int
+}
+
+func (m *metered) ByID(ctx context.Context, id int) (text string, refs []Reference, err error) {
+	text, refs, err = m.Registry.ByID(ctx, id)
+	m.fetched += len(text)
+	return text, refs, err
+}
+
+func (m *metered) Version(ctx context.Context, subject string, version int) (id, number int, text string, refs []Reference, err error) {
+	id, number, text, refs, err = m.Registry.Version(ctx, subject, version)
+	m.fetched += len(text)
+	return id, number, text, refs, err
+}
+
 // Latest requests the latest version of a subject from Registry.Version.
 const Latest = -1
 

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/budget"
+
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/table"
 	"github.com/connectd/connectd/internal/postgres"
@@ -61,7 +63,10 @@ func convert(a *connect.Arena, s *connect.Schema, v connect.Value) (connect.Valu
 		b, err := base64.StdEncoding.DecodeString(v.Str())
 		if scale, ok := s.Param(connect.DecimalScale); ok && err == nil {
 			n, err := strconv.Atoi(scale)
-			return connect.DecimalValue(connect.DecimalFromBytes(b, int32(n))), err
+			if err != nil {
+				return v, err
+			}
+			return budget.DecimalOf(b, int32(n))
 		}
 		return connect.Bytes(b), err
 	}

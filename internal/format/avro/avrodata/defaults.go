@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/connectd/connectd/internal/budget"
+
 	"github.com/connectd/connectd/connect"
 	schema "github.com/connectd/connectd/internal/format/avro/avroschema"
 	"github.com/connectd/connectd/internal/format/payload"
@@ -161,7 +163,7 @@ func bytesDefault(s *connect.Schema, d *schema.JSON, wrong error) (connect.Value
 	if err != nil {
 		return connect.Null(), err
 	}
-	return connect.DecimalValue(connect.DecimalFromBytes(b, int32(scale))), nil
+	return budget.DecimalOf(b, int32(scale))
 }
 
 func (o Options) nestedDefault(a *schema.Schema, s *connect.Schema, d *schema.JSON, wrong error) (connect.Value, error) {
