@@ -27,6 +27,9 @@ type tracking struct {
 	entered map[uint32]lsn
 	// gapsBefore is an LSN after the changes that have led to all gaps.
 	gapsBefore lsn
+	// sessionFrom is where the replication session began. It must be at renewAt or later before partitions are read: see
+	// coverage.Survey.NeedsNewSession.
+	sessionFrom, renewAt lsn
 	// attempts are those to read rows that are due.
 	attempts map[offset.Due]*attempt
 }
@@ -47,6 +50,9 @@ func (t *task) startTracking(start *startPoint) error {
 	t.urgent = t.urgent || !t.checker.hasLedger.Load()
 	p.Ledger = t.tracking.ledger.Text()
 	t.compare(p, v)
+	if slices.ContainsFunc(p.Lacking.Waiting(), func(d offset.Due) bool { c := v.Named(d.Name); return c != nil && v.NeedsNewSession(c) }) {
+		t.tracking.renewAt = v.LSN // the previous task may not have got there
+	}
 	repeatBegun(p)
 	if p.Stale != nil && !t.s.Slot.LostDeletes {
 		t.abandonDeletes(p, v)
@@ -160,6 +166,9 @@ func (t *task) record(p *offset.Offset, before lsn, changes ...coverage.Change) 
 			if p.Stale != nil && slices.Contains(p.Stale.Repairs, name) {
 				p.Stale = nil // the repair starts again
 			}
+		}
+		if c.Read && v.NeedsNewSession(c.Table) {
+			t.tracking.renewAt = max(t.tracking.renewAt, before)
 		}
 		switch {
 		case c.Read && v.Reads(c.Table):

@@ -266,7 +266,7 @@ func (h *history) settle() {
 			c := v.Named(name)
 			waits = waits || c != nil && t.repairs(c, gap) && t.mayRead(c, offset.Due{Name: name})
 		}
-		if waits {
+		if waits = waits || t.awaitsSession(); waits {
 			h.exec("SELECT txid_current()") // makes the server write the end of its WAL
 		}
 		if quiet++; p.Requests != last || waits || v.Inserts() != p.Inserts {

@@ -41,6 +41,9 @@ func (t *task) attemptOf(d offset.Due) *attempt {
 func (t *task) admit(ctx context.Context) {
 	e, v := t.emitter, t.tracking.survey
 	p := &e.Offset
+	if t.awaitsSession() {
+		t.stream.RenewAt(t.tracking.renewAt)
+	}
 	if p.Lacking == nil {
 		if p.Incremental == nil && p.Blocking == nil {
 			clear(t.tracking.attempts)
@@ -81,8 +84,14 @@ func (t *task) admit(ctx context.Context) {
 // mayRead reports whether rows can be read now, so that the stream has all later changes.
 func (t *task) mayRead(c *coverage.Table, d offset.Due) bool {
 	streamed := t.tracking.survey.Streams(c, d.Member, t.tracking.inserts) || c.Unlogged || c.Kind == 'p' && len(c.Members) == 0
+	if t.awaitsSession() && t.tracking.survey.NeedsNewSession(c) {
+		return false
+	}
 	return streamed && c.Readable && !d.Stopped && !t.now().Before(t.attemptOf(d).retryAt)
 }
+
+// awaitsSession reports whether the stream has to continue in a new session.
+func (t *task) awaitsSession() bool { return t.tracking.sessionFrom < t.tracking.renewAt }
 
 // readLater keeps rows due after their snapshot has failed. err is nil if their table was not found.
 func (t *task) readLater(err error, rows ...offset.Due) {

@@ -306,8 +306,12 @@ func TestNewRowsAreWrittenOnce(t *testing.T) {
 				s.then("")
 				s.exec(c.later)
 				s.then("")
-				if got := s.lines(); len(got) != 1 || !strings.Contains(got[0], " "+c.op+` null {"id":1,"v":1}`) {
-					t.Errorf("the records are %q, want one with op %s", got, c.op)
+				want := 1
+				if strings.HasPrefix(c.name, "created partition") && s.srv.Major(t) < 15 {
+					want = 2 // it may have been attached, and is read in the next session, after the stream has had its row
+				}
+				if got := s.lines(); len(got) != want || !strings.Contains(got[0], " "+c.op+` null {"id":1,"v":1}`) {
+					t.Errorf("the records are %q, want %d, the first with op %s", got, want, c.op)
 				}
 				if s.then("UPDATE b SET v = 2"); !strings.Contains(c.name, "few commands") || viaRoot == "false" {
 					s.has("b", "1=2", complete)

@@ -130,6 +130,7 @@ func (t *task) work(ctx context.Context, b *connect.Batch) (bool, error) {
 		case stream.ItemRestart:
 			r := stream.ParseRestart(t.queued.Bytes(it))
 			e.Restart(r.Timeline, r.Inserts)
+			t.admitNow, t.tracking.sessionFrom = t.admitNow || t.awaitsSession(), it.At
 			t.reconcile(ctx)
 		default:
 			data := t.queued.Bytes(it)

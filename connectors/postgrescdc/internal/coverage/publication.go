@@ -162,3 +162,9 @@ func (v *Survey) Publishes(id uint32) server.Ops {
 func (v *Survey) breaks(r *relation) bool {
 	return r.Kind == 'r' && !r.updatable() && v.Publishes(r.ID)&server.Changes != 0
 }
+
+// NeedsNewSession reports whether a replication session may go on leaving out rows that have become part of a table.
+// Before version 15, it remembers that a table is not published even after that is attached to a published one.
+func (v *Survey) NeedsNewSession(t *Table) bool {
+	return v.major < 15 && (t.Kind == 'p' || t.Leaf) && v.s.Streams()
+}

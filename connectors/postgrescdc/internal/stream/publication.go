@@ -49,8 +49,18 @@ func (st *Reader) OfferInserts(oid uint32, from lsn) {
 	st.RequestKeepalive()
 }
 
-// takeOffer returns errOtherPublications if the stream has reached the LSN of an offer.
+// RenewAt makes the stream continue in a new session once it has reached an LSN, unless its session began there or later.
+// It may be called from any goroutine.
+func (st *Reader) RenewAt(at lsn) {
+	st.renewAt.Store(uint64(at))
+	st.RequestKeepalive()
+}
+
+// takeOffer returns errOtherPublications if the stream has reached the LSN of an offer, or of RenewAt.
 func (st *Reader) takeOffer() error {
+	if at := lsn(st.renewAt.Load()); st.from < at && at <= st.Next && !st.inTransaction {
+		return errOtherPublications
+	}
 	o := st.offered.Load()
 	if o == nil || o.oid == st.Inserts || st.inTransaction || st.Next < o.from {
 		return nil

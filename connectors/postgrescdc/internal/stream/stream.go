@@ -64,6 +64,9 @@ type Reader struct {
 	// Inserts is the OID of the insert-only publication that the next connection reads, 0 for none.
 	Inserts uint32
 	offered atomic.Pointer[offer]
+	// from is the start position of the session, and renewAt the argument of RenewAt.
+	from    lsn
+	renewAt atomic.Uint64
 
 	// Live is the connection while it streams. reply requests a keepalive with the next report.
 	Live  atomic.Pointer[net.Conn]
@@ -168,7 +171,7 @@ func (st *Reader) session(ctx context.Context) error {
 	if err := st.begin(ctx); err != nil {
 		return err
 	}
-	st.inTransaction = false
+	st.inTransaction, st.from = false, st.Next
 	c := st.Queue.NewChunk()
 	c.Add(ItemRestart, st.Next, Restart{st.Timeline, st.Inserts}.Bytes())
 	st.Queue.Put(c)
