@@ -97,7 +97,7 @@ func (w *writer) prepareCopy(in, r *connect.Record, out *kafka.Record) error {
 func (w *writer) openRoute(route copyRoute) error {
 	c := w.copies
 	if !route.partitioned {
-		c.warnings.Set(warnPartitionDropped, route.to, "A transform makes new records or gives them new keys, so they are partitioned by key instead of keeping the partitions of their input. If that is intended, use KafkaSource without preserve.partitions.")
+		c.warnings.Add(warnPartitionDropped, route.to, "A transform makes new records or gives them new keys, so they are partitioned by key instead of keeping the partitions of their input. If that is intended, use KafkaSource without preserve.partitions.", 1)
 		return nil
 	}
 	if c.tracked && route.from != route.to {
