@@ -22,7 +22,8 @@ import (
 	"github.com/connectd/connectd/transforms/window"
 )
 
-// Plugins returns all transforms, in the order in which they are listed to users.
+// Plugins returns the transforms in the order in which they are listed to users. ApplySchema is missing: it needs the
+// worker's registry, so cmd/connectd adds it.
 func Plugins() []connect.TransformPlugin {
 	return slices.Concat([]connect.TransformPlugin{
 		cartjoin.Plugin(),

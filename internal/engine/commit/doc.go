@@ -6,11 +6,11 @@
 //
 // These files are the rest of the path of a source's record, after package pipeline:
 //
-//	encode.go       converts the record into bytes
-//	topics.go       finds its topic and partition
-//	transaction.go  collects records, positions and changes of state
-//	source.go       closes the transaction when it is due
-//	commit.go       sends it, and commits it together with the offsets
+//	encode.go            converts the record into bytes
+//	topics.go            finds its topic and partition
+//	open_transaction.go  collects records, positions and changes of state
+//	source.go            closes the transaction when it is due
+//	commit.go            sends it, and commits it together with the offsets
 //
 // While one transaction is being committed, the next one fills. It is closed when that commit is done,
 // so that transactions grow with the backlog, and a single record is visible after one commit. Only when

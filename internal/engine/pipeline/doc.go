@@ -11,7 +11,8 @@
 //	chain.go          runs the transforms, on a copy of the record
 //	timers.go         fires their timers
 //	outage.go         waits if another system is to blame for a failure
-//	error_handler.go  makes the error and the dead letter if the record is
+//	error_handler.go  fails the task or skips the record if that is to blame
+//	dead_letter.go    turns it into a dead letter
 //
 // One input record is processed completely or not at all: if a converter, a transform or the output fails, all its
 // outputs and changes of state are rolled back.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package validate checks the configuration of a connector, and reports the result in the format of Kafka Connect's
-// PUT /connector-plugins/{plugin}/config/validate.
+// Package validate reports the mistakes that plan.Build finds in the configuration of a connector, in the format of Kafka
+// Connect's PUT /connector-plugins/{plugin}/config/validate. It adds the policy of the worker, and warns of unknown settings.
 //
-// Start at Validator.Validate in validator.go. It needs no worker and connects to nothing, so connectd validate uses it
+// Start at Validator.Validate in validate.go. It needs no worker and connects to nothing, so connectd validate uses it
 // too. Only Probe asks other systems.
 package validate

@@ -4,7 +4,10 @@ package validate
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -12,304 +15,178 @@ import (
 	"github.com/connectd/connectd/internal/engine/plan"
 	"github.com/connectd/connectd/internal/engine/problem"
 	"github.com/connectd/connectd/internal/engine/secrets"
-	"github.com/connectd/connectd/internal/java/javatext"
 )
 
-// Definition describes a setting in validation responses.
-type Definition struct {
-	Name          string   `json:"name"`
-	Type          string   `json:"type"`
-	Required      bool     `json:"required"`
-	Default       *string  `json:"default_value"`
-	Importance    string   `json:"importance"`
-	Documentation string   `json:"documentation"`
-	Group         *string  `json:"group"`
-	Order         int      `json:"order_in_group"`
-	Width         string   `json:"width"`
-	DisplayName   string   `json:"display_name"`
-	Dependents    []string `json:"dependents"`
+// MostKeys limits the number of settings of a connector.
+const MostKeys = 10_000
+
+// TooManyKeys returns the error for a configuration that exceeds MostKeys.
+func TooManyKeys() error {
+	return problem.BadRequest("The connector configuration exceeds the limit of %d settings", MostKeys)
 }
 
-// ConfigValue is the value of a setting and its errors.
-type ConfigValue struct {
-	Name        string   `json:"name"`
-	Value       *string  `json:"value"`
-	Recommended []string `json:"recommended_values"`
-	Errors      []string `json:"errors"`
-	Visible     bool     `json:"visible"`
+// Validator validates connector configurations. The mistakes are those that plan.Build finds, so that it accepts
+// exactly what the worker can run. It is immutable and does not connect to other systems.
+type Validator struct {
+	Plugins  *connect.Plugins
+	Override OverridePolicy
+	// Providers resolve placeholders. One without a value is an error, or a warning if Elsewhere
+	// is set, which means that the worker runs in another environment.
+	Providers secrets.Providers
+	Elsewhere bool
+	// Settings are the worker settings, which are defaults for those of the connector.
+	Settings plan.Worker
+	// Group is group.id, which sinks cannot use as their consumer group; "" disables the check.
+	Group string
 }
 
-// ConfigInfo is a setting with its value.
-type ConfigInfo struct {
-	Definition *Definition `json:"definition"`
-	Value      ConfigValue `json:"value"`
+// Validate validates a configuration. Invalid settings are reported in the result; an error means
+// that the request itself is invalid. Neither contains secrets.
+func (o *Validator) Validate(config map[string]string) (*ConfigInfos, error) {
+	return o.ValidateChange(config, nil)
 }
 
-// ConfigInfos is the response of PUT /connector-plugins/{plugin}/config/validate.
-type ConfigInfos struct {
-	Name       string       `json:"name"`
-	ErrorCount int          `json:"error_count"`
-	Groups     []string     `json:"groups"`
-	Configs    []ConfigInfo `json:"configs"`
-	// Warnings are messages about settings that have no effect, with the nearest valid name.
-	Warnings []string `json:"connectd_config_warnings,omitempty"`
-	// Conflicts are the errors and warnings about resources that others use, such as a replication slot.
-	Conflicts []Conflict `json:"connectd_conflicts,omitempty"`
-	// Suggestions are settings that give a new connector resources of its own.
-	Suggestions map[string]string `json:"connectd_suggestions,omitempty"`
-	// Ignored are the settings without effect that the task should report as warnings.
-	Ignored []connect.Warning `json:"-"`
-}
-
-// Errors returns all messages in order.
-func (i *ConfigInfos) Errors() []string {
-	var out []string
-	for _, c := range i.Configs {
-		out = append(out, c.Value.Errors...)
+// ValidateChange is Validate for a connector that has a stored configuration, whose masks have been restored as far as
+// possible.
+func (o *Validator) ValidateChange(config, stored map[string]string) (*ConfigInfos, error) {
+	if len(config) > MostKeys {
+		return nil, TooManyKeys()
 	}
-	return out
-}
-
-// validation validates one configuration.
-type validation struct {
-	*Validator
-	props   map[string]string // with placeholders resolved
-	infos   ConfigInfos
-	index   map[string]int // of the entries of infos, by key
-	scopes  []scope
-	renamed map[string]string // of the connector
-	// pending are settings with placeholders that only the worker can resolve. They are not
-	// validated.
-	pending map[string]bool
-}
-
-// check validates a configuration whose placeholders are resolved. Invalid settings are reported in
-// the result; an error means that the request itself is invalid.
-func (o *Validator) check(props map[string]string, pending map[string]bool) (*ConfigInfos, error) {
-	class, ok := props["connector.class"]
-	if !ok || strings.TrimSpace(class) == "" {
-		return nil, problem.BadRequest("Connector config %s contains no connector type", javatext.Settings(secrets.Masks{}.Config(props)))
+	resolved, err := o.Providers.Resolve(config)
+	if err != nil {
+		return nil, problem.BadRequest("%v", err)
 	}
-	v := &validation{Validator: o, props: props, index: map[string]int{}, pending: pending}
-	v.infos.Name, v.infos.Groups, v.infos.Configs = class, []string{}, []ConfigInfo{}
-	kind, info := FindConnector(o.Plugins, class)
-	if info == nil {
-		return nil, problem.BadRequest("%s", UnknownConnector(o.Plugins, class))
+	missing, unknown := o.Providers.Unresolved(config)
+	pending := map[string]bool{}
+	for _, e := range slices.Concat(missing, unknown) {
+		pending[e.Key] = o.Elsewhere
 	}
-	v.renamed = info.Renamed
-	v.declare(props, v.frameworkKeys(kind, info), "", true)
-	v.chain()
-	v.declare(props, info.Config.Keys(), "", false)
-	v.converters(kind)
-	v.topicCreation(kind)
-	v.build()
-	v.overrides(o.Override)
-	v.checkGroup(kind)
-	v.warnUnknown(append(plan.ConnectorKeys(kind).Spellings(), info.Config.Spellings()...), info.Prefixes)
-	for _, c := range v.infos.Configs {
-		v.infos.ErrorCount += len(c.Value.Errors)
-	}
-	return &v.infos, nil
-}
-
-// FindConnector returns the source or sink of a class; nil if there is none.
-func FindConnector(plugins *connect.Plugins, class string) (connect.PluginKind, *connect.PluginInfo) {
-	if p := plugins.Source(class); p != nil {
-		return connect.KindSource, &p.PluginInfo
-	}
-	if p := plugins.Sink(class); p != nil {
-		return connect.KindSink, &p.PluginInfo
-	}
-	return "", nil
-}
-
-// UnknownConnector names the nearest class first, then all of them.
-func UnknownConnector(plugins *connect.Plugins, class string) string {
-	var simple []string
-	names := append(plan.Classes(plugins, connect.KindSource), plan.Classes(plugins, connect.KindSink)...)
-	for _, n := range names {
-		simple = append(simple, strings.TrimSuffix(connect.SimpleName(n), "Connector"))
-	}
-	hint := ""
-	if near := connect.Nearest(strings.TrimSuffix(connect.SimpleName(class), "Connector"), simple); near != "" {
-		hint = " (did you mean " + near + "?)"
-	}
-	if other := connect.AlternativeTo(class); other != "" {
-		hint = " (" + other + ")"
-	}
-	return fmt.Sprintf("Failed to find any class that implements Connector and which name matches %s%s, available connectors are: %s", class, hint, strings.Join(names, ", "))
-}
-
-// declare adds settings with their values. local has the properties with this prefix,
-// which is removed from their names.
-func (v *validation) declare(local map[string]string, keys []connect.ConfigKey, prefix string, groups bool) {
-	parsed, _ := connect.Define(keys...).Parse(local)
-	local = parsed.Raw()
-	positions := map[string]int{}
-	for i := range keys {
-		k := &keys[i]
-		order := positions[k.Group]
-		positions[k.Group]++
-		if groups && k.Group != "" && !slices.Contains(v.infos.Groups, k.Group) {
-			v.infos.Groups = append(v.infos.Groups, k.Group)
+	masker := secrets.Masker{Plugins: o.Plugins, Providers: o.Providers, Elsewhere: o.Elsewhere}
+	shown, hidden := masker.For(config).Values(config), masker.Redactor(config, resolved)
+	for i, e := range unknown {
+		if !strings.Contains(shown[e.Key], e.Value) { // a secret, or a part of one
+			unknown[i].Value, unknown[i].Rule = connect.Hidden, "unknown config provider; the placeholder is used as a literal value"
 		}
-		if _, twice := v.index[prefix+k.Name]; twice {
+	}
+	infos, err := o.check(resolved, pending)
+	if err != nil {
+		return nil, hidden.HideInError(err)
+	}
+	for _, e := range missing {
+		if o.Elsewhere || !infos.Declares(e.Key) {
+			unknown = append(unknown, e)
 			continue
 		}
-		v.index[prefix+k.Name] = len(v.infos.Configs)
-		v.infos.Configs = append(v.infos.Configs, ConfigInfo{define(k, prefix, order), value(k, prefix, local)})
+		infos.Add(e.Key, e.Error())
 	}
+	for _, e := range unknown {
+		infos.Warnings = append(infos.Warnings, e.Error())
+	}
+	for _, e := range masker.MasksLeft(config, stored) {
+		infos.Add(e.Key, e.Error())
+	}
+	infos.redact(hidden, shown, secrets.MaskedKeys(config))
+	return infos, nil
 }
 
-// define describes a setting; position is its position in its group.
-func define(k *connect.ConfigKey, prefix string, position int) *Definition {
-	d := &Definition{
-		Name: prefix + k.Name, Type: string(k.Type), Required: k.Required, Importance: string(k.Importance), Documentation: k.Doc,
-		Order: k.Order, Width: k.Width, DisplayName: k.DisplayName, Dependents: k.Dependents,
-	}
-	if !k.Required && !k.Null {
-		def := k.Default
-		d.Default = &def
-	}
-	switch {
-	case k.Group == "":
-		d.Order = -1
-	case k.Order == 0:
-		d.Group, d.Order = &k.Group, position
-	default:
-		d.Group = &k.Group
-	}
-	if d.Importance == "" {
-		d.Importance = string(connect.ImportanceMedium)
-	}
-	if d.Width == "" {
-		d.Width = "NONE"
-	}
-	if d.DisplayName == "" {
-		d.DisplayName = k.Name
-	}
-	if d.Dependents == nil {
-		d.Dependents = []string{}
-	}
-	return d
+// Declares reports whether a setting is declared by a plugin or the framework.
+func (i *ConfigInfos) Declares(key string) bool {
+	return slices.ContainsFunc(i.Configs, func(c ConfigInfo) bool { return c.Value.Name == key && c.Definition != nil })
 }
 
-func value(k *connect.ConfigKey, prefix string, local map[string]string) ConfigValue {
-	out := ConfigValue{Name: prefix + k.Name, Recommended: k.Recommended, Errors: []string{}, Visible: true}
-	if out.Recommended == nil {
-		out.Recommended = []string{}
+// build builds the plan as a task does, and adds its errors and warnings.
+func (v *validation) build() {
+	warnings := connect.NewWarnings(slog.New(slog.DiscardHandler))
+	p, err := plan.Build(plan.Options{Connector: v.props["name"], Group: v.Group, Config: v.props, Plugins: v.Plugins, Worker: v.Settings, Warnings: warnings, Purpose: plan.ToValidate})
+	if err == nil {
+		p.Close()
 	}
-	text, set := local[k.Name]
-	switch {
-	case set && k.Type == connect.TypeConfigPassword:
-		text = connect.Hidden
-	case !set && (k.Required || k.Null):
-		return out
-	case !set:
-		text = k.Default
-	}
-	out.Value = &text
-	return out
-}
-
-// addErrors adds errors to their settings. Undeclared settings get an entry of their own.
-func (v *validation) addErrors(errs connect.ConfigErrors) {
-	for _, e := range errs {
-		_, set := v.props[e.Key]
-		if _, short := v.props[strings.TrimSuffix(e.Key, ".ms")]; !set && !short {
-			e.Hint = cmp.Or(v.misspelt(e.Key), e.Hint)
+	for _, w := range warnings.List() {
+		if w.Kind != plan.PlaceholderUnresolved { // Validate has a better message
+			v.infos.Warnings = append(v.infos.Warnings, w.Message)
 		}
-		if i, ok := v.index[e.Key]; ok && e.Text == "" && v.isList(i) {
-			parts := strings.Split(e.Value, ",")
-			for i := range parts {
-				parts[i] = strings.TrimSpace(parts[i])
-			}
-			e.Value = "[" + strings.Join(parts, ", ") + "]"
-		}
-		v.add(e.Key, e.Error())
+	}
+	var errs connect.ConfigErrors
+	switch {
+	case errors.As(err, &errs):
+		v.addErrors(errs)
+	case err != nil:
+		text, _, _ := strings.Cut(err.Error(), "\n")
+		v.add("connector.class", "Creating the task failed: "+text)
+	}
+	if name, ok := v.props["name"]; ok && strings.TrimSpace(name) == "" {
+		v.infos.Configs[v.index["name"]].Value.Errors = []string{"Invalid value  for configuration name: String may not be empty"}
 	}
 }
 
-// ignore adds a warning about a setting that has no effect.
-func (v *validation) ignore(key, text string) {
-	v.infos.Warnings = append(v.infos.Warnings, text)
-	if len(v.infos.Ignored) < mostIgnored {
-		v.infos.Ignored = append(v.infos.Ignored, connect.Warning{Kind: "setting_ignored", Subject: key, Message: text})
-	}
-}
-
-func (v *validation) isList(i int) bool {
-	d := v.infos.Configs[i].Definition
-	return d != nil && d.Type == string(connect.TypeConfigList)
-}
-
-func (v *validation) add(key, text string) {
-	if v.pending[key] || v.pending[strings.TrimSuffix(key, ".ms")] {
+// checkGroup rejects a sink whose consumer group is the worker group.
+func (v *validation) checkGroup(kind connect.PluginKind) {
+	if kind != connect.KindSink || v.Group == "" {
 		return
 	}
-	i, ok := v.index[key]
-	if !ok {
-		i = len(v.infos.Configs)
-		v.index[key] = i
-		val := ConfigValue{Name: key, Recommended: []string{}, Errors: []string{}, Visible: true}
-		if set, ok := v.props[key]; ok {
-			val.Value = &set
-		}
-		v.infos.Configs = append(v.infos.Configs, ConfigInfo{nil, val})
+	key, group := "name", "connect-"+v.props["name"]
+	if g, ok := v.props["consumer.override.group.id"]; ok {
+		key, group = "consumer.override.group.id", g
 	}
-	e := &v.infos.Configs[i].Value.Errors
-	*e = append(*e, text)
+	if group == v.Group {
+		v.add(key, fmt.Sprintf("Consumer group for sink connector named %s conflicts with Connect worker group %s", v.props["name"], v.Group))
+	}
 }
 
-// Describe describes settings for GET /connector-plugins/{plugin}/config.
-func Describe(keys []connect.ConfigKey) []*Definition {
-	out := make([]*Definition, len(keys))
-	positions := map[string]int{}
-	for i := range keys {
-		out[i] = define(&keys[i], "", positions[keys[i].Group])
-		positions[keys[i].Group]++
-	}
-	return out
-}
-
-// Add adds an error to a setting.
-func (i *ConfigInfos) Add(key, text string) {
-	i.ErrorCount++
+// redact removes the secrets from a validation result. shown has the values with their masks and placeholders,
+// names the masks of keys.
+func (i *ConfigInfos) redact(s secrets.Redactor, shown, names map[string]string) {
+	i.Name = s.Hide(i.Name)
 	for n := range i.Configs {
-		if v := &i.Configs[n].Value; v.Name == key {
-			v.Errors = append(v.Errors, text)
-			return
+		v := &i.Configs[n].Value
+		text, ok := shown[v.Name]
+		if short, found := shown[strings.TrimSuffix(v.Name, ".ms")]; found && !ok {
+			text, ok = short, true
 		}
-	}
-	i.Configs = append(i.Configs, ConfigInfo{Value: ConfigValue{Name: key, Recommended: []string{}, Errors: []string{text}, Visible: true}})
-}
-
-// Conflict is a resource of a configuration that somebody else uses.
-type Conflict struct {
-	// Key is the setting that names the resource.
-	Key     string `json:"key"`
-	Message string `json:"message"`
-	// Refused means that it is an error, not a warning.
-	Refused bool `json:"refused"`
-}
-
-// AddConflicts adds conflicts as errors and warnings.
-func (i *ConfigInfos) AddConflicts(all []Conflict) {
-	i.Conflicts = all
-	for _, c := range all {
-		if c.Refused {
-			i.Add(c.Key, c.Message)
-		} else {
-			i.Warnings = append(i.Warnings, c.Message)
+		if ok && v.Value != nil && *v.Value != connect.Hidden {
+			v.Value = &text
 		}
+		for e := range v.Errors {
+			v.Errors[e] = s.Hide(v.Errors[e])
+		}
+		v.Name = cmp.Or(names[v.Name], v.Name)
+	}
+	for n := range i.Warnings {
+		i.Warnings[n] = s.Hide(i.Warnings[n])
+	}
+	for n := range i.Ignored {
+		x := &i.Ignored[n]
+		x.Subject, x.Message = cmp.Or(names[x.Subject], x.Subject), s.Hide(x.Message)
 	}
 }
 
-// Refusal combines the errors of a validation result into one; nil if there are none.
-func (i *ConfigInfos) Refusal() error {
-	if errs := i.Errors(); len(errs) > 0 {
-		return problem.BadRequest("Connector configuration is invalid and contains the following %d error(s):\n%s\nYou can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
-			len(errs), strings.Join(errs, "\n"))
+// Probe calls the plugin's Probe with a configuration whose placeholders are resolved. It may
+// connect to other systems. ok is false if the plugin has no Probe.
+func Probe(ctx context.Context, plugins *connect.Plugins, config map[string]string) (errs connect.ConfigErrors, ok bool) {
+	var look func(context.Context, connect.Config) connect.ConfigErrors
+	var keys *connect.ConfigDef
+	class := config["connector.class"]
+	if p := plugins.Source(class); p != nil {
+		look, keys = p.Probe, p.Config
+	} else if p := plugins.Sink(class); p != nil {
+		look, keys = p.Probe, p.Config
 	}
-	return nil
+	if look == nil {
+		return nil, false
+	}
+	parsed, errs := keys.Parse(config)
+	if len(errs) > 0 {
+		return errs, true
+	}
+	return look(ctx, parsed), true
+}
+
+// SameConnector reports whether the plugin in the request path is the class of the configuration.
+func SameConnector(plugins *connect.Plugins, class, plugin string) bool {
+	_, a := FindConnector(plugins, class)
+	_, b := FindConnector(plugins, plugin)
+	if a == nil || b == nil {
+		return a == b && strings.HasSuffix(class, plugin)
+	}
+	return a == b
 }
