@@ -60,31 +60,31 @@ type Entry struct {
 }
 
 // StateSteps returns the names of the stateful transforms in order: the alias, and state.name if it differs.
-func (t *State) StateSteps() []string {
+func (s *State) StateSteps() []string {
 	var names []string
-	for _, s := range t.plan.StateSteps() {
-		names = append(names, s.Alias)
-		if s.Name != "" && s.Name != s.Alias {
-			names = append(names, s.Name)
+	for _, step := range s.plan.StateSteps() {
+		names = append(names, step.Alias)
+		if step.Name != "" && step.Name != step.Alias {
+			names = append(names, step.Name)
 		}
 	}
 	return names
 }
 
 // StateTables describes the committed state of the task, ordered by step, then partition.
-func (t *State) StateTables() ([]Table, error) {
-	tables := t.tables.Load()
+func (s *State) StateTables() ([]Table, error) {
+	tables := s.tables.Load()
 	switch {
-	case tables == nil && (t.none.Load() || !t.plan.Stateful()):
+	case tables == nil && (s.none.Load() || !s.plan.Stateful()):
 		return nil, nil
 	case tables == nil:
 		return nil, ErrClosed
 	}
 	stats, err := tables.Stats()
 	out := make([]Table, len(stats))
-	for i, s := range stats {
-		step := t.plan.StatefulStep(s.Step)
-		out[i] = Table{s, step.StateName(), step.Class}
+	for i := range stats {
+		step := s.plan.StatefulStep(stats[i].Step)
+		out[i] = Table{stats[i], step.StateName(), step.Class}
 	}
 	return out, closedState(err)
 }
@@ -100,22 +100,22 @@ func closedState(err error) error {
 // commit, but the pipeline continues: later entries may be of later commits. Values are valid during the call of fn.
 // It returns ErrClosed if the task does not own the
 // partition.
-func (t *State) ReadState(ctx context.Context, q Query, fn func(Entry) bool) error {
-	s := t.plan.StatefulStep(q.Step)
-	if s == nil {
+func (s *State) ReadState(ctx context.Context, q Query, fn func(Entry) bool) error {
+	step := s.plan.StatefulStep(q.Step)
+	if step == nil {
 		return ErrNoStep
 	}
-	tables := t.tables.Load()
+	tables := s.tables.Load()
 	if tables == nil {
 		return ErrClosed
 	}
 	return connect.Guard(func() error {
-		d, closeDescriber, err := t.describer(s)
+		d, closeDescriber, err := s.describer(step)
 		if err != nil {
 			return err
 		}
 		defer closeDescriber()
-		r := &stateReader{ctx: ctx, tables: tables, step: s.Alias, q: q, describer: d, fn: fn}
+		r := &stateReader{ctx: ctx, tables: tables, step: step.Alias, q: q, describer: d, fn: fn}
 		r.state.State, r.state.Arena = &r.committed, &r.arena
 		if q.Key != nil {
 			err = r.readKey(*q.Key)
@@ -259,13 +259,13 @@ func byteKeys(key connect.Value) []connect.StateKey {
 }
 
 // describer creates another instance of a transform, since that of the plan belongs to the pipeline.
-func (t *State) describer(s *plan.Step) (d *connect.Declaration, release func(), err error) {
-	if s.DescribeState == nil {
+func (s *State) describer(step *plan.Step) (d *connect.Declaration, release func(), err error) {
+	if step.DescribeState == nil {
 		return &connect.Declaration{DescribeState: describeBytes, StateKeys: byteKeys}, func() {}, nil
 	}
-	fresh, err := t.plan.Copy(s.Alias)
+	fresh, err := s.plan.Copy(step.Alias)
 	if err != nil {
-		return nil, nil, fmt.Errorf("create transform %s to read its state: %w", s.Alias, err)
+		return nil, nil, fmt.Errorf("create transform %s to read its state: %w", step.Alias, err)
 	}
 	return &fresh.Steps[0].Declaration, fresh.Close, nil
 }

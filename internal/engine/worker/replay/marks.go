@@ -117,17 +117,17 @@ func replayPartition(topic string, id kafka.TopicID, partition int32) connect.Va
 }
 
 // replayed returns the offsets of the error records that were replayed, by partition.
-func (r *Replayer) replayed(ctx context.Context, connector, topic string, id kafka.TopicID) (map[int32]OffsetSet, error) {
-	stored, err := r.Offsets.Load(ctx, replayKey(connector))
+func (p *Replayer) replayed(ctx context.Context, connector, topic string, id kafka.TopicID) (map[int32]OffsetSet, error) {
+	stored, err := p.Offsets.Load(ctx, replayKey(connector))
 	if err != nil {
 		return nil, problem.Internal("Cannot read which records were replayed: %v", err)
 	}
 	out := map[int32]OffsetSet{}
-	for _, p := range stored {
-		partition, _ := p.Partition.Get("partition")
-		name, _ := p.Partition.Get("topic")
-		of, _ := p.Partition.Get("topic_id")
-		offsets, _ := p.Offset.Get("replayed")
+	for _, at := range stored {
+		partition, _ := at.Partition.Get("partition")
+		name, _ := at.Partition.Get("topic")
+		of, _ := at.Partition.Get("topic_id")
+		offsets, _ := at.Offset.Get("replayed")
 		if partition.IsInt() && name.Kind() == connect.KindString && name.Str() == topic && of.Kind() == connect.KindString && of.Str() == id.String() && offsets.Kind() == connect.KindString {
 			var set OffsetSet
 			if err := set.UnmarshalText(offsets.Bytes()); err != nil {
