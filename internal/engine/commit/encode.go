@@ -34,9 +34,6 @@ type writer struct {
 	directory topicDirectory
 	internal  map[string]string // the topics that are closed to the records of transforms, each with the reason
 	copies    *copies           // nil unless the connector preserves partitions
-	// passKey and passValue say that the converters of input and output are the same, so that
-	// a key or value that no transform has changed keeps its bytes.
-	passKey, passValue bool
 }
 
 // newWriter also creates the dead letter queue.
@@ -44,7 +41,6 @@ func (c *Client) newWriter(ctx context.Context) (*writer, error) {
 	p := c.plan
 	w := &writer{
 		Client: c, Converters: p.Write, ctx: ctx, directory: topicDirectory{refreshed: c.m.Now()}, internal: map[string]string{},
-		passKey: p.Read.Key.Same(&p.Write.Key), passValue: p.Read.Value.Same(&p.Write.Value),
 	}
 	if c.store != nil {
 		w.internal[c.store.Topic()] = "it holds the offsets of source connectors"
@@ -76,7 +72,7 @@ func (w *writer) write(tx *transaction, r *connect.Record, from *pipeline.Curren
 	}
 	var f *pipeline.Failure
 	from.Encoding = pipeline.InKey
-	if w.passKey && in != nil && r.KeySchema == in.KeySchema && same(r.Key, in.Key) {
+	if in != nil && from.SameKey && r.KeySchema == in.KeySchema && same(r.Key, in.Key) {
 		out.Key = copied(tx, in.RawKey)
 	} else if out.Key, f = Encode(tx.buffer.tail(), &w.Key, connect.StageKeyConverter, r.Topic, r.KeySchema, r.Key); f != nil {
 		return f
@@ -84,7 +80,7 @@ func (w *writer) write(tx *transaction, r *connect.Record, from *pipeline.Curren
 		out.Key = tx.buffer.keep(out.Key)
 	}
 	from.Encoding = pipeline.InValue
-	if w.passValue && in != nil && r.ValueSchema == in.ValueSchema && same(r.Value, in.Value) {
+	if in != nil && from.SameValue && r.ValueSchema == in.ValueSchema && same(r.Value, in.Value) {
 		out.Value = copied(tx, in.RawValue)
 	} else if out.Value, f = Encode(tx.buffer.tail(), &w.Value, connect.StageValueConverter, r.Topic, r.ValueSchema, r.Value); f != nil {
 		return f

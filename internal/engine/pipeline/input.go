@@ -13,7 +13,8 @@ import (
 // Input is one way for records into the pipeline, with converters and positions of its own.
 // A batch belongs to one input.
 type Input struct {
-	read plan.Converters
+	read               plan.Converters
+	sameKey, sameValue bool // see Current
 	// serialized says that records arrive as bytes, in RawKey, RawValue and headers of bytes.
 	serialized bool
 	// source knows the positions of its records. It is nil for an input that reads topics.
@@ -34,15 +35,19 @@ type Input struct {
 // ConnectorInput returns the input of a connector's own records. task is nil for a sink.
 func ConnectorInput(p *plan.Plan, task connect.SourceTask) *Input {
 	in := &Input{read: p.Read, serialized: p.Source == nil || p.Source.UsesConverters, source: task, entry: entry{side: -1}}
-	in.headerValue = in.rawHeader
-	return in
+	return in.prepare(p)
 }
 
 // SideInput returns the input of side input n of a step.
 func SideInput(p *plan.Plan, step, n int) *Input {
 	s := &p.Steps[step]
 	in := &Input{read: s.Sides[n], serialized: true, entry: entry{step, n}, fromSide: true, output: p.OutputTopic(s.SideInputs[n].Topic)}
-	in.headerValue = in.rawHeader
+	return in.prepare(p)
+}
+
+// prepare completes an input with converters.
+func (in *Input) prepare(p *plan.Plan) *Input {
+	in.headerValue, in.sameKey, in.sameValue = in.rawHeader, in.read.Key.Same(&p.Write.Key), in.read.Value.Same(&p.Write.Value)
 	return in
 }
 

@@ -37,6 +37,9 @@ type Current struct {
 	Index int
 	// Raw is the record if it was read as bytes; nil otherwise.
 	Raw *connect.Record
+	// SameKey and SameValue say that the converters of input and output are the same, so that
+	// a key or value of Raw that no transform has changed keeps its bytes.
+	SameKey, SameValue bool
 	// ReadAt is when its batch was read, in milliseconds since the epoch.
 	ReadAt int64
 	// Encoding is set by the Output before it calls a converter, which is blamed for a panic.

@@ -97,7 +97,7 @@ func (p *Pipeline) enter(in *Input, b *connect.Batch, i int) {
 	}
 	p.in, p.current.Index, p.current.Raw = in, i, nil
 	if i >= 0 && in.serialized {
-		p.current.Raw = &b.Records[i]
+		p.current.Raw, p.current.SameKey, p.current.SameValue = &b.Records[i], in.sameKey, in.sameValue
 	}
 }
 

@@ -75,6 +75,7 @@ func (b *builder) converters(keysAsText bool) {
 	}
 	if keysAsText {
 		p.Write.Key.Converter = textKeys{p.Write.Key.Converter}
+		p.Write.Key.fingerprint += "\x00text"
 	}
 	ofSides := p.Read
 	if !p.Source.UsesConverters {

@@ -150,6 +150,8 @@ func (r *run) openState(ctx context.Context) error {
 		own, total = sp.TaskPartitions()
 	} else if r.Plan.Task == 0 {
 		own = []int32{0}
+	} else if r.inputs.Any() {
+		total = 1 // that of the first task; this one may have others after a Repartition
 	}
 	if len(own) == 0 && !r.inputs.Any() {
 		r.State.OwnNothing()

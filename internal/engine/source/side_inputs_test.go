@@ -444,3 +444,38 @@ func TestRepartitionWaitsForTheTopicsOfTheConnector(t *testing.T) {
 		})
 	}
 }
+
+// What a step passes on unchanged keeps its bytes only if they are those of the connector's converter.
+func TestSideInputWithConvertersOfItsOwnIsEncodedAgain(t *testing.T) {
+	h, side, out := enginetest.WithSideInput(t, nil, false)
+	h.Decodes, h.OutputTopic = true, func(connect.Config, string) string { return out }
+	both := h.Transforms["Both"]
+	h.Transforms["Both"] = func() connect.Transform {
+		j := both().(enginetest.Joining)
+		j.ApplySide, j.Side.Converters = j.Function, map[string]string{"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
+		return j
+	}
+	h.Produce(side, 0, `"a"`)
+	run(h)
+	if got := enginetest.Values(h.Await(out, 1)); got[0] != "a" {
+		t.Errorf("the StringConverter has written %s", got[0])
+	}
+}
+
+// The second task of a source that names no task partitions has none before the Repartition, but some after it.
+func TestSecondTaskHasStateAfterARepartition(t *testing.T) {
+	h := enginetest.New(t, map[string]string{"transforms": "again,x", "transforms.again.type": "Again", "transforms.x.type": "Timers"})
+	h.Transforms = map[string]func() connect.Transform{
+		"Again": func() connect.Transform { return repartitioner{enginetest.Sum().(enginetest.Stateful)} }, "Timers": enginetest.ReleaseAt(nil),
+	}
+	h.Number = 1
+	r := h.Loop(func(ctx, hard context.Context, l *enginetest.Loop) error {
+		l.Plan.Tasks, l.Plan.Steps[0].Repartition.Partitions, l.Plan.Steps[1].State.Spec.ByRecordKey = 2, 2, true
+		return connect.Guard(func() error { return loop(ctx, hard, l) })
+	})
+	select {
+	case <-r.Started:
+	case <-r.Done:
+	}
+	r.Stop()
+}
