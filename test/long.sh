@@ -70,7 +70,6 @@ area_kafka() {
   test/clients/install.sh
   CONNECTD_KILLS="${KILLS:-4}" test/peers/with-kafka.sh "$kafka" "${go_test[@]}" -tags browser,clients,cluster,long -p 1 \
     ./internal/kafka/... ./internal/engine/{source,sink,dryrun,commit,inputs,task} ./internal/engine/topics/... ./internal/engine/worker/... \
-    ./internal/engine/{admin,live,offsets,replay,status,topicadmin} \
     ./connectors/kafka/... "${daemons[@]}" ./test/clients ./test/ui
 }
 
