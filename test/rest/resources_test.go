@@ -138,6 +138,13 @@ func TestDeletedConnectorLeavesItsSlotUntilItIsDropped(t *testing.T) {
 	s.onServer("0 slots, 1 publications")
 }
 
+func TestDropSaysThatOnlyThePublicationOfInsertsWasLeft(t *testing.T) {
+	s := newShop(t)
+	s.Want(0, "connectd delete shop")
+	s.pg.Do("DROP PUBLICATION " + s.pg.Publication)
+	s.Want(0, "connectd leftovers drop shop", "only its insert-only companion "+s.pg.Publication+"_inserts", "itself does not exist")
+}
+
 func TestPublicationsOfOthersAreNotDropped(t *testing.T) {
 	s := newShop(t)
 	s.pg.Do("CREATE PUBLICATION theirs FOR TABLE a; COMMENT ON PUBLICATION theirs IS 'connectd: connectors may alter this publication'")

@@ -82,7 +82,7 @@ func (s *session) dropLeftovers(ctx context.Context, name string) error {
 func (s *session) printDropped(name string, done resources.Dropped) error {
 	var b strings.Builder
 	for _, l := range done.Dropped {
-		b.WriteString(name + ": dropped the " + l.Title() + "\n")
+		b.WriteString(name + ": dropped the " + l.TitleWithSize() + "\n")
 	}
 	if done.OffsetsReset {
 		b.WriteString(name + ": offsets reset\n")

@@ -53,6 +53,9 @@ func inspectPublications(ctx context.Context, s *settings.Settings, conn *pgconn
 	if len(strangers) > 0 {
 		state.Needed = "other replication slots may read it: " + server.Listed(strangers)
 	}
+	if !slices.Contains(names, s.Publication.Name) {
+		state.Size = "only its insert-only companion " + s.Publication.Inserts + "; " + s.Publication.Name + " itself does not exist or was not created by connectd"
+	}
 	state.Exists = true
 	return state, names, nil
 }

@@ -45,6 +45,14 @@ type Dropped struct {
 // Title names the resource.
 func (l Leftover) Title() string { return resourceName(l.Kind, l.Name, l.System) }
 
+// TitleWithSize names the resource with how much of it there is, if that is known.
+func (l Leftover) TitleWithSize() string {
+	if l.Size == "" {
+		return l.Title()
+	}
+	return l.Title() + " (" + l.Size + ")"
+}
+
 // Leaving returns the leftovers to write with a change of a connector from old to config. Each of them is nil if the
 // connector does not exist.
 func (t *Tracker) Leaving(name string, old, config map[string]string) (out []topics.Leftover) {
@@ -229,7 +237,7 @@ func (t *Tracker) dropLeftover(ctx context.Context, l topics.Leftover, out *Drop
 			out.Left = append(out.Left, shown)
 			return nil
 		}
-		shown.Message = "The " + shown.Title() + " was dropped."
+		shown.Message = "The " + shown.TitleWithSize() + " was dropped."
 		out.Dropped = append(out.Dropped, shown)
 		t.Log.Info("resource dropped", "connector", l.Connector, "resource", shown.Title())
 	}
