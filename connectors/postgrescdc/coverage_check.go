@@ -25,6 +25,8 @@ type checker struct {
 	// inserts is offset.Offset.Inserts of the committed offset, and hasLedger whether that has a ledger.
 	inserts   atomic.Uint32
 	hasLedger atomic.Bool
+	// streams means that the committed offset is after the initial snapshot, which has created the topics.
+	streams atomic.Bool
 
 	// insertsAtOnce means that a first start reads the insert-only publication from its beginning.
 	insertsAtOnce bool
@@ -40,7 +42,8 @@ type checker struct {
 // committed takes note of a committed offset.
 func (c *checker) committed(p *offset.Offset) {
 	inserts, had := c.inserts.Swap(p.Inserts), c.hasLedger.Swap(true)
-	if inserts != p.Inserts || !had {
+	streams := p.Snapshot == nil || p.Snapshot.Completed
+	if streamed := c.streams.Swap(streams); inserts != p.Inserts || !had || streams && !streamed {
 		wake(c.now)
 	}
 }
@@ -84,6 +87,7 @@ func (t *task) checkTables(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	t.surveyTopics(ctx, v)
 	c.latest.Store(v)
 	t.offerInserts(v)
 	t.report.survey(v)
@@ -116,6 +120,7 @@ func (t *task) checkAtStart(ctx context.Context, conn *pgx.Conn, turn coverage.T
 	if err != nil {
 		return nil, err
 	}
+	t.surveyTopics(ctx, v)
 	t.checker.latest.Store(v)
 	return v, nil
 }
@@ -123,6 +128,7 @@ func (t *task) checkAtStart(ctx context.Context, conn *pgx.Conn, turn coverage.T
 // checkAfter is checkAtStart for a task that continues from an offset, nil for none. gap is not nil if the publication is
 // younger than the offset and a new snapshot is allowed; otherwise the stream shows whether changes were missed.
 func (t *task) checkAfter(ctx context.Context, conn *pgx.Conn, stored *offset.Offset) (v *coverage.Survey, gap, err error) {
+	t.checker.streams.Store(stored != nil && (stored.Snapshot == nil || stored.Snapshot.Completed))
 	t.checker.hasLedger.Store(stored == nil || stored.Ledger != "") // without an offset, the next task reads all tables
 	if stored == nil {
 		if t.checker.insertsAtOnce, err = t.canReadInserts(ctx, conn); err == nil {

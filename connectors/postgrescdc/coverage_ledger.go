@@ -49,6 +49,7 @@ func (t *task) startTracking(start *startPoint) error {
 	t.tracking.from = t.tracking.ledger.At
 	t.urgent = t.urgent || !t.checker.hasLedger.Load()
 	p.Ledger = t.tracking.ledger.Text()
+	outdated := p.Lacking.AllOutdated()
 	t.compare(p, v)
 	if slices.ContainsFunc(p.Lacking.Waiting(), func(d offset.Due) bool { c := v.Named(d.Name); return c != nil && v.NeedsNewSession(c) }) {
 		t.tracking.renewAt = v.LSN // the previous task may not have got there
@@ -68,6 +69,14 @@ func (t *task) startTracking(start *startPoint) error {
 			}
 		}
 		p.Lacking = p.Lacking.With(slices.DeleteFunc(slices.Clone(p.Lacking.Waiting()), func(d offset.Due) bool { return read[d.Table] }), p.Lacking.AllGaps())
+		p.Lacking = p.Lacking.WithOutdated(func(all map[string]coverage.Outdated) {
+			for _, name := range names {
+				if _, begun := p.Snapshot.Tables[name]; !begun {
+					all[name] = outdated[name]
+				}
+				all[name] = coverage.AfterRead(v.Named(name), all[name]&^coverage.Midway)
+			}
+		})
 		t.setLedger(p, t.tracking.ledger.Written(names...))
 	}
 	return nil
@@ -178,7 +187,13 @@ func (t *task) record(p *offset.Offset, before lsn, changes ...coverage.Change) 
 				"because the settings ask for no snapshot of it; the signal "+offset.SignalExecute+" reads them")
 		}
 	}
-	p.Lacking = p.Lacking.With(unread, gaps)
+	p.Lacking = p.Lacking.With(unread, gaps).WithOutdated(func(all map[string]coverage.Outdated) {
+		for _, c := range changes {
+			if n := c.Table.Name; c.Outdated != 0 && !t.s.Filter.Signals(n.Schema, n.Table) {
+				outdate(p, all, n.String(), c.Outdated)
+			}
+		}
+	})
 	t.admitNow = true
 }
 

@@ -75,6 +75,9 @@ func (t *task) admit(ctx context.Context) {
 			}
 		}
 	}
+	p.Lacking = p.Lacking.WithOutdated(func(all map[string]coverage.Outdated) {
+		maps.DeleteFunc(all, func(name string, _ coverage.Outdated) bool { return named[name] == nil })
+	})
 	was := p.Incremental
 	p.Lacking, p.Incremental, p.Blocking = p.Lacking.With(waiting, gaps), p.Incremental.Read(chunks), p.Blocking.Read(blocking)
 	t.beginRepair(ctx, named)
@@ -130,6 +133,13 @@ func (t *task) tablesRead(whole bool, names ...string) {
 	if t.setLedger(p, t.tracking.ledger.Written(names...)); whole {
 		stopped := func(d offset.Due) bool { return d.Stopped && slices.Contains(names, d.Name) }
 		p.Lacking = p.Lacking.With(slices.DeleteFunc(slices.Clone(p.Lacking.Waiting()), stopped), p.Lacking.AllGaps())
+		p.Lacking = p.Lacking.WithOutdated(func(all map[string]coverage.Outdated) {
+			for _, name := range names {
+				if all[name] != 0 {
+					all[name] = coverage.AfterRead(t.tracking.survey.Named(name), all[name])
+				}
+			}
+		})
 	}
 	t.urgent = t.urgent || *p != before
 }

@@ -77,6 +77,11 @@ func (r *coverageReport) raise() {
 			conditions = append(conditions, v.GapCondition(t, gap))
 		}
 	}
+	for name, why := range r.at.Lacking.AllOutdated() {
+		if t := named[name]; t != nil {
+			conditions = append(conditions, v.OutdatedCondition(t, why))
+		}
+	}
 	for _, d := range r.at.Lacking.Waiting() {
 		if t := named[d.Name]; t != nil && (d.Table == 0 || d.Table == t.ID) {
 			conditions = append(conditions, v.UnreadCondition(t, d, r.failures[d.Name]))
@@ -124,6 +129,9 @@ func (r *coverageReport) tables() []connect.TableCoverage {
 		name := c.Table.Name.String()
 		if reading[name] = reading[name] || c.Read; c.Gap != "" {
 			reasons[name] = append(reasons[name], coverage.KindGap)
+		}
+		if c.Outdated != 0 && !r.s.Filter.Signals(c.Table.Name.Schema, c.Table.Name.Table) {
+			reasons[name] = append(reasons[name], coverage.KindOutdated)
 		}
 	}
 	initial, finished := r.at.Snapshot != nil && !r.at.Snapshot.Completed, r.at.Snapshot.IsFinished()

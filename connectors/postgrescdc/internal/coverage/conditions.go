@@ -25,6 +25,7 @@ const (
 	KindOwnTopics   = "partitions_have_own_topics"
 	KindUnread      = "snapshot_due"
 	KindGap         = "deletes_missing"
+	KindOutdated    = "topic_outdated"
 )
 
 // Condition is a reason why a topic is not complete, or why statements of the application fail.

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/server"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
 // Ledger is what a task knew at a survey. It is never modified.
@@ -23,6 +24,9 @@ type Ledger struct {
 	former []uint32
 	// paths are the IDs of the paths that the stream had, and links those of relation.Link.
 	paths, links map[uint32]bool
+	// keys and values have the shapes of tables, and topics the entries of Survey.Topics, by OID and unless they are 0.
+	keys, values, topics map[uint32]uint32
+	shape                settings.Shape
 	head
 	// At is the LSN of the first survey. What happened before does not count.
 	At pglogrepl.LSN
@@ -49,6 +53,8 @@ type Change struct {
 	Member uint32
 	// Gap is why the topic may have rows that the table does not; "" if it has none.
 	Gap Gap
+	// Outdated is why the records so far no longer replay to the table; 0 if they do.
+	Outdated Outdated
 }
 
 // NewLedger returns a ledger for which the topics of all streamed tables are complete. inserts is the OID of the
@@ -85,6 +91,7 @@ func emptyLedger(v *Survey, inserts uint32) *Ledger {
 	l := &Ledger{
 		names: map[uint32]uint32{}, members: map[uint32]uint32{}, missing: map[uint32]uint32{},
 		paths: map[uint32]bool{}, links: map[uint32]bool{},
+		keys: map[uint32]uint32{}, values: map[uint32]uint32{}, topics: map[uint32]uint32{}, shape: v.s.Shape,
 	}
 	l.filter = crc32.ChecksumIEEE([]byte(v.s.Filter.Selection()))
 	if p := v.main; p != nil {
@@ -115,7 +122,8 @@ func emptyLedger(v *Survey, inserts uint32) *Ledger {
 
 func (l *Ledger) equal(o *Ledger) bool {
 	return l.head == o.head && maps.Equal(l.names, o.names) && maps.Equal(l.members, o.members) && maps.Equal(l.missing, o.missing) &&
-		slices.Equal(l.former, o.former) && maps.Equal(l.paths, o.paths) && maps.Equal(l.links, o.links)
+		slices.Equal(l.former, o.former) && maps.Equal(l.paths, o.paths) && maps.Equal(l.links, o.links) &&
+		l.shape == o.shape && maps.Equal(l.keys, o.keys) && maps.Equal(l.values, o.values) && maps.Equal(l.topics, o.topics)
 }
 
 // comparison is one run of Reconcile.
@@ -135,6 +143,7 @@ func (c *comparison) newTable(t *Table) {
 	}
 	h := hashName(t.Name.String())
 	c.next.names[t.ID] = h
+	c.enterShape(t)
 	change := Change{Table: t}
 	for _, r := range t.holders {
 		now, always := c.enter(t, r)
@@ -151,6 +160,10 @@ func (c *comparison) newTable(t *Table) {
 // knownTable finds the new members of a table, and the holders whose changes were not streamed for a while.
 func (c *comparison) knownTable(t *Table) {
 	c.next.names[t.ID] = c.was.names[t.ID]
+	c.enterShape(t)
+	if why := c.outdated(t); why != 0 {
+		c.changes = append(c.changes, Change{Table: t, Outdated: why})
+	}
 	var found []Change
 	for _, r := range t.holders {
 		isNew := r != t.relation && c.was.members[r.ID] != t.ID

@@ -11,12 +11,13 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/connectd/connectd/connectors/postgrescdc/internal/offset"
+	"github.com/connectd/connectd/connectors/postgrescdc/internal/settings"
 )
 
 // ledgerFormat is the first number of an encoded ledger.
 const ledgerFormat = 1
 
-// Text returns the ledger as it is stored in the offset, about 5 bytes for each table. It consists of lists of varints,
+// Text returns the ledger as it is stored in the offset, about 8 bytes for each table. It consists of lists of varints,
 // each after its length, which are compressed. OIDs are sorted and written as differences.
 func (l *Ledger) Text() string {
 	b := binary.AppendUvarint([]byte{ledgerFormat}, uint64(l.At))
@@ -31,7 +32,7 @@ func (l *Ledger) Text() string {
 	for _, set := range []map[uint32]bool{l.paths, l.links} {
 		list(differences(slices.Sorted(maps.Keys(set))))
 	}
-	for _, m := range []map[uint32]uint32{l.names, l.members, l.missing} {
+	for _, m := range []map[uint32]uint32{l.names, l.members, l.missing, l.keys, l.values, l.topics} {
 		keys := slices.Sorted(maps.Keys(m))
 		list(differences(keys))
 		for i, k := range keys {
@@ -39,6 +40,8 @@ func (l *Ledger) Text() string {
 		}
 		list(keys)
 	}
+	s := l.shape
+	list([]uint32{s.Topics, s.Keys, s.Values, s.Operations, s.KeyRules, s.ColumnRules})
 	return offset.Deflated(b)
 }
 
@@ -66,6 +69,14 @@ func ParseLedger(text string) (*Ledger, error) {
 	l := &Ledger{At: pglogrepl.LSN(at), head: head{h[0], h[1], h[2], h[3], h[4]}, former: r.list()}
 	l.paths, l.links = r.set(), r.set()
 	l.names, l.members, l.missing = r.pairs(), r.pairs(), r.pairs()
+	if len(r.rest) > 0 { // older versions end here
+		l.keys, l.values, l.topics = r.pairs(), r.pairs(), r.pairs()
+		s := r.list()
+		if len(s) != 6 {
+			return nil, errLedger
+		}
+		l.shape = settings.Shape{Topics: s[0], Keys: s[1], Values: s[2], Operations: s[3], KeyRules: s[4], ColumnRules: s[5]}
+	}
 	if r.damaged {
 		return nil, errLedger
 	}

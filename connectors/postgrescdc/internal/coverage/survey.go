@@ -31,6 +31,8 @@ type Survey struct {
 	refusals map[uint32]string
 	// mayCreate reports that the user may create publications.
 	mayCreate bool
+	// Topics has a digest of the ID of each table's topic, by OID, if that exists; nil if they are unknown.
+	Topics map[uint32]uint32
 	Moment
 }
 
@@ -49,6 +51,8 @@ type Table struct {
 	*relation
 	// holders are the tables that hold its rows: itself, unless it is partitioned, and its members.
 	holders []*relation
+	// keyShape and valueShape are the results of settings.Settings.TableShape.
+	keyShape, valueShape uint32
 }
 
 // relation is a table with what matters for publishing and reading it.
@@ -74,6 +78,8 @@ type details struct {
 	// certainly created as a child.
 	Link     uint32
 	Attached bool
+	// Columns are the names of the columns, sorted, and KeyTypes those of the types in the primary key.
+	Columns, KeyTypes []string
 }
 
 // detailsSQL takes no lock on any table. The row of a system column, b, is written once, by the command that creates the
@@ -91,7 +97,10 @@ const detailsSQL = `SELECT c.oid, k.indisprimary IS NOT NULL AS primary, coalesc
  NOT (y.xmin = b.xmin AND y.cmin::text::bigint <= b.cmin::text::bigint) AS renamed,
  coalesce(h.xmin::text::oid, 0) AS link,
  coalesce(NOT (h.xmin = b.xmin AND h.cmin::text::bigint <= b.cmin::text::bigint + 1
-  + EXISTS (SELECT FROM pg_catalog.pg_attrdef d WHERE d.adrelid = c.oid AND d.xmin = b.xmin AND d.cmin::text::bigint < h.cmin::text::bigint)::int), false) AS attached
+  + EXISTS (SELECT FROM pg_catalog.pg_attrdef d WHERE d.adrelid = c.oid AND d.xmin = b.xmin AND d.cmin::text::bigint < h.cmin::text::bigint)::int), false) AS attached,
+ ARRAY(SELECT a.attname::text FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attname) AS columns,
+ ARRAY(SELECT ty.typname::text FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type ty ON ty.oid = a.atttypid
+  WHERE a.attrelid = c.oid AND a.attnum = ANY (k.indkey::int2[]) ORDER BY a.attnum) AS keytypes
  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_type y ON y.oid = c.reltype JOIN pg_catalog.pg_attribute b ON b.attrelid = c.oid AND b.attnum = -1
  LEFT JOIN pg_catalog.pg_index k ON k.indrelid = c.oid AND k.indisprimary AND (k.indisvalid OR c.relkind = 'p')
  LEFT JOIN LATERAL (SELECT xmin, cmin FROM pg_catalog.pg_inherits WHERE inhrelid = c.oid ORDER BY inhseqno DESC LIMIT 1) h ON true
@@ -142,6 +151,7 @@ func (v *Survey) read(ctx context.Context, conn *pgx.Conn) (err error) {
 			continue
 		}
 		t := &Table{relation: r}
+		t.keyShape, t.valueShape = v.s.TableShape(c.Name, r.Columns, r.KeyTypes)
 		if c.Kind == 'r' {
 			t.holders = []*relation{r}
 		}

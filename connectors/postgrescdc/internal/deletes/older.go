@@ -44,6 +44,16 @@ func WithRecords(ctx context.Context, s *settings.Settings, worker map[string]st
 	return names, ctx.Err()
 }
 
+// FindTopics returns those of the topics that exist.
+func FindTopics(ctx context.Context, s *settings.Settings, worker map[string]string, names []string) (map[string]kafka.Topic, error) {
+	cluster, err := openCluster(ctx, s, worker)
+	if err != nil {
+		return nil, err
+	}
+	defer cluster.Close()
+	return cluster.Find(ctx, names)
+}
+
 // isEmpty reports whether a topic certainly has no committed record. One that may not be read is empty if nothing was
 // ever written to it.
 func isEmpty(ctx context.Context, cluster *kafka.Cluster, name string) bool {

@@ -35,6 +35,8 @@ type lacking struct {
 	Unread []Due `json:"unread,omitempty"`
 	// Gaps has, by name of table, why its topic may have rows that the table does not.
 	Gaps map[string]string `json:"gaps,omitempty"`
+	// Outdated has the coverage.Outdated of tables, by name.
+	Outdated map[string]uint32 `json:"outdated,omitempty"`
 }
 
 // With returns what is lacking with other contents; o itself if they are the same.
@@ -42,10 +44,35 @@ func (o *Lacking) With(unread []Due, gaps map[string]string) *Lacking {
 	if slices.Equal(o.Waiting(), unread) && maps.Equal(o.AllGaps(), gaps) {
 		return o
 	}
-	if len(unread)+len(gaps) == 0 {
+	return lacking{unread, gaps, o.AllOutdated()}.pack()
+}
+
+// WithOutdated returns what is lacking after edit has changed a copy of Outdated; o itself if that is the same. Entries
+// that are 0 are removed.
+func (o *Lacking) WithOutdated(edit func(map[string]uint32)) *Lacking {
+	next := map[string]uint32{}
+	maps.Copy(next, o.AllOutdated())
+	edit(next)
+	maps.DeleteFunc(next, func(_ string, why uint32) bool { return why == 0 })
+	if maps.Equal(next, o.AllOutdated()) {
+		return o
+	}
+	return lacking{o.Waiting(), o.AllGaps(), next}.pack()
+}
+
+// AllOutdated returns Outdated. The result must not be modified.
+func (o *Lacking) AllOutdated() map[string]uint32 {
+	if o == nil {
 		return nil
 	}
-	next := &Lacking{lacking: lacking{unread, gaps}}
+	return o.Outdated
+}
+
+func (l lacking) pack() *Lacking {
+	if len(l.Unread)+len(l.Gaps)+len(l.Outdated) == 0 {
+		return nil
+	}
+	next := &Lacking{lacking: l}
 	text, _ := json.Marshal(next.lacking) // never fails for these types
 	next.packed = packMember(string(text))
 	return next
@@ -54,7 +81,7 @@ func (o *Lacking) With(unread []Due, gaps map[string]string) *Lacking {
 func parseLacking(text string) (*Lacking, error) {
 	var read lacking
 	err := json.Unmarshal([]byte(text), &read)
-	return (*Lacking)(nil).With(read.Unread, read.Gaps), err
+	return read.pack(), err
 }
 
 // Waiting returns the rows that are due and not being read. The result must not be modified.
@@ -88,6 +115,9 @@ func (o *Lacking) Later(stopped bool, rows ...Due) *Lacking {
 // dismiss returns what is lacking without the gaps and stopped snapshots of the signal's tables; of all if it names none.
 func (o *Lacking) dismiss(d *signalData) *Lacking {
 	meant := d.means()
+	o = o.WithOutdated(func(all map[string]uint32) {
+		maps.DeleteFunc(all, func(name string, _ uint32) bool { return meant(name) })
+	})
 	gaps := maps.Clone(o.AllGaps())
 	maps.DeleteFunc(gaps, func(name, _ string) bool { return meant(name) })
 	return o.With(slices.DeleteFunc(slices.Clone(o.Waiting()), func(u Due) bool { return u.Stopped && meant(u.Name) }), gaps)

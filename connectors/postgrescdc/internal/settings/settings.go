@@ -60,6 +60,8 @@ type Settings struct {
 	Columns *ColumnRules
 	// Reselect is nil if no values are queried again.
 	Reselect *ReselectRules
+	// Shape is set by the task, which knows the converters of the worker.
+	Shape Shape
 }
 
 // SlotSettings define the replication slot and the stream.

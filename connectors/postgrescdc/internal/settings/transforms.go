@@ -43,17 +43,19 @@ var harmless = []string{"InsertHeader", "DropHeaders"}
 
 // routes reports whether any transform may change topics. Those that it does not know may.
 func routes(props map[string]string) bool {
-	return slices.ContainsFunc(strings.Split(props["transforms"], ","), func(alias string) bool {
-		prefix := "transforms." + strings.TrimSpace(alias) + "."
-		name, part, _ := strings.Cut(connect.SimpleName(props[prefix+"type"]), "$")
-		switch {
-		case name == "ExtractNewRecordState":
-			return props[prefix+"route.by.field"] != ""
-		case name == "" || name == "ValueToKey" || slices.Contains(harmless, name):
-			return false
-		}
-		return part == "" || strings.Contains(name, "Topic")
-	})
+	return slices.ContainsFunc(strings.Split(props["transforms"], ","), func(alias string) bool { return routesBy(props, alias) })
+}
+
+func routesBy(props map[string]string, alias string) bool {
+	prefix := "transforms." + strings.TrimSpace(alias) + "."
+	name, part, _ := strings.Cut(connect.SimpleName(props[prefix+"type"]), "$")
+	switch {
+	case name == "ExtractNewRecordState":
+		return props[prefix+"route.by.field"] != ""
+	case name == "" || name == "ValueToKey" || slices.Contains(harmless, name):
+		return false
+	}
+	return part == "" || strings.Contains(name, "Topic")
 }
 
 // changesKeys returns why a transform may change keys or topics or drop tombstones; "" if it only
