@@ -136,7 +136,9 @@ func (m Masks) secret(key string) bool {
 	switch m.typeOf(key) {
 	case connect.TypeConfigPassword:
 		return true
-	case "", connect.TypeConfigString:
+	case "": // also if it is misspelt
+		return isSecret(key) || connect.NearestWithin(1, key[strings.LastIndexByte(key, '.')+1:], []string{"password"}) != ""
+	case connect.TypeConfigString:
 		return isSecret(key)
 	default:
 		return false

@@ -146,3 +146,15 @@ func TestOnlyPlaceholdersThatResolveAreShown(t *testing.T) {
 		}
 	}
 }
+
+// As a public value, it would also keep the same password from being hidden in messages.
+func TestMisspeltPasswordIsASecret(t *testing.T) {
+	config := map[string]string{"database.pasword": "s3cret-pw", "url": "http://me:s3cret-pw@host"}
+	masker := Masker{Plugins: &connect.Plugins{}}
+	if got := masker.For(config).Value("database.pasword", "s3cret-pw"); got != connect.Hidden {
+		t.Errorf("it is shown as %s", got)
+	}
+	if got := masker.Redactor(config, config).Hide("cannot reach " + config["url"]); strings.Contains(got, "s3cret") {
+		t.Errorf("the message is %s", got)
+	}
+}
