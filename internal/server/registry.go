@@ -123,6 +123,14 @@ func (r *Registry) public() string {
 	return strings.Join(parts, ",")
 }
 
+// topics returns those that the embedded registry writes; none for another registry.
+func (r *Registry) topics() []string {
+	if r == nil || r.listener == nil {
+		return nil
+	}
+	return []string{r.topic}
+}
+
 // describe returns the address for the startup summary.
 func (r *Registry) describe() string {
 	if r.listener != nil {

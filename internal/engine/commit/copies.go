@@ -112,7 +112,7 @@ func (w *writer) openRoute(route copyRoute) error {
 
 // fit creates a topic with a layout, or adds the partitions that it lacks.
 func (w *writer) fit(ctx context.Context, name string, l connect.TopicLayout) error {
-	if name == "" || w.internal[name] != "" {
+	if name == "" || w.internal[name] != "" || w.plan.Worker.Reserved(name) != "" {
 		return nil // append refuses the records
 	}
 	spec, err := w.plan.Creation.Spec(name)

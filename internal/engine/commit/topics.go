@@ -85,6 +85,9 @@ func (w *writer) open(ctx context.Context, name string) (partitions int32, limit
 	if name == "" {
 		return 0, limits, errNoTopic
 	}
+	if why := w.plan.Worker.Reserved(name); why != "" { // the names under which the engine writes have a prefix
+		return 0, limits, connect.DataErrorf("records must not be written to topic %s: it %s", name, why)
+	}
 	name = strings.TrimPrefix(name, internalPrefix)
 	partitions, err = w.cluster.Refresh(ctx, name)
 	if err != nil { // the topic does not exist, or EnsureTopic returns which right is missing

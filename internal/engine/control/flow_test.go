@@ -27,8 +27,10 @@ func newFlow(l Limits) *Flow { return NewFlow(NewMonitor("c", 0, Monitor{}), l) 
 
 func TestWakeInterruptsOneWait(t *testing.T) {
 	f := newFlow(Limits{})
-	if !waits(t, f, f.Wake) || !waits(t, f, f.Wake) {
-		t.Error("the task does not wait although nothing has woken it")
+	for range 2 {
+		if !waits(t, f, f.Wake) {
+			t.Error("the task does not wait although nothing has woken it")
+		}
 	}
 	f.Wake()
 	f.Wake()

@@ -229,6 +229,15 @@ func (b *builder) rules(kind connect.PluginKind) {
 		b.client(b.o.Worker.Consumer, consumerOverride)
 	}
 	b.client(b.o.Worker.Producer, producerOverride)
+	for _, key := range []string{keyErrorTopic, "topic"} { // the tasks of sources check all others when they write
+		if key == "topic" && b.p.props["target.cluster.bootstrap.servers"] != "" {
+			continue
+		}
+		topic := strings.TrimSpace(b.p.props[key])
+		if why := b.o.Worker.Reserved(topic); why != "" && topic != "" {
+			b.fail(connect.ConfigError{Key: key, Value: topic, Rule: "this topic " + why, Hint: "write to another one"})
+		}
+	}
 	for _, key := range connect.Unresolved(b.o.Config) {
 		b.o.Warnings.Set(PlaceholderUnresolved, key, "The value of "+key+" contains a placeholder ${provider:key} that no config provider resolved. "+
 			"It is used literally. Set the value, or add the provider to config.providers of the worker.")

@@ -180,6 +180,9 @@ type Worker struct {
 	// Converters has key.converter, value.converter and header.converter with their properties, for
 	// connectors that set none.
 	Converters map[string]string
+	// Reserved says why connectors must not write to a topic of the worker's cluster, such as "belongs to the worker"; ""
+	// if they may. It is called from any goroutine; nil reserves none.
+	Reserved func(topic string) string
 	// ClusterID is the id of the Kafka cluster.
 	ClusterID string
 	// FlushInterval is offset.flush.interval.ms; zero means 60 s.
@@ -217,6 +220,9 @@ const (
 )
 
 func (w *Worker) setDefaults() {
+	if w.Reserved == nil {
+		w.Reserved = func(string) string { return "" }
+	}
 	w.FlushInterval = orElse(w.FlushInterval, defaultFlush)
 	w.StopTimeout = orElse(w.StopTimeout, defaultStop)
 	w.RefreshInterval = orElse(w.RefreshInterval, defaultRefresh)

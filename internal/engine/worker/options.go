@@ -67,6 +67,8 @@ type Options struct {
 	Status   topics.Options
 	// ServiceTopics are those of other services in the process. They cannot be deleted through the worker.
 	ServiceTopics []string
+	// EmbeddedTopics are those of them that this process writes. Connectors cannot write to them.
+	EmbeddedTopics []string
 	// StateDir is the directory of local state stores.
 	StateDir string
 	// StandbyInterval is how often standby copies of state are brought up to date; zero means every 5 s.

@@ -122,6 +122,8 @@ func (w *Worker) open(ctx context.Context) (*topics.Status, error) {
 		return nil, err
 	}
 	w.catalog = &catalog.Catalog{Config: w.config, Group: w.o.Group, Plugins: w.o.Plugins, Providers: w.o.Providers}
+	w.catalog.OwnTopics = append([]string{w.o.Config.Topic, w.o.Offsets.Topic, w.o.Status.Topic}, w.o.EmbeddedTopics...)
+	w.o.Settings.Reserved, w.validator.Settings.Reserved = w.catalog.Reserved, w.catalog.Reserved
 	if err := w.join(ctx, g); err != nil {
 		return nil, err
 	}

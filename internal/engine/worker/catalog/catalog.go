@@ -26,6 +26,8 @@ type Catalog struct {
 	Group     string
 	Plugins   *connect.Plugins
 	Providers secrets.Providers
+	// OwnTopics are those that the worker and its embedded registry write.
+	OwnTopics []string
 
 	changes Locks
 }
@@ -37,6 +39,19 @@ func (c *Catalog) Find(name string) (topics.ConnectorState, error) {
 		return s, problem.NotFound("Connector %s not found", name)
 	}
 	return s, nil
+}
+
+// Reserved says why neither people nor connectors may write to a topic; "" if they may.
+func (c *Catalog) Reserved(topic string) string {
+	if slices.Contains(c.OwnTopics, topic) {
+		return "belongs to the worker, which writes it itself"
+	}
+	for _, name := range c.Names() { // it could not restore its state, or read what it has written
+		if state.MayBeChangelog(c.Group, name, topic) || state.MayBeRepartition(c.Group, name, topic) {
+			return "has the state of connector " + name + ", which writes it itself"
+		}
+	}
+	return ""
 }
 
 // Lock serializes the operations that read and modify a connector, its offsets or its leftovers.

@@ -11,7 +11,6 @@ import (
 	"github.com/connectd/connectd/connect"
 	"github.com/connectd/connectd/internal/engine/browse"
 	"github.com/connectd/connectd/internal/engine/problem"
-	"github.com/connectd/connectd/internal/engine/state"
 	"github.com/connectd/connectd/internal/engine/topics"
 	"github.com/connectd/connectd/internal/engine/worker/catalog"
 	"github.com/connectd/connectd/internal/kafka"
@@ -77,13 +76,8 @@ func (a *Admin) Records(ctx context.Context, topic string, q browse.Query) (brow
 
 // Writable decides whether people may write records to a topic. The worker's own topics are refused.
 func (a *Admin) Writable(topic string) error {
-	if slices.Contains([]string{a.ConfigTopic, a.OffsetsTopic, a.StatusTopic}, topic) {
-		return &problem.Error{Status: 403, Message: "Topic " + topic + " belongs to the worker, which writes it itself."}
-	}
-	for _, name := range a.Catalog.Names() {
-		if state.MayBeChangelog(a.Catalog.Group, name, topic) { // the connector could not restore its state
-			return &problem.Error{Status: 403, Message: "Topic " + topic + " has the state of connector " + name + ", which writes it itself."}
-		}
+	if why := a.Catalog.Reserved(topic); why != "" {
+		return &problem.Error{Status: 403, Message: "Topic " + topic + " " + why + "."}
 	}
 	return nil
 }

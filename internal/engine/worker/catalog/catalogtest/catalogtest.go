@@ -48,7 +48,7 @@ func Open(t *testing.T) *Topics {
 	testkit.Must(t, err)
 	t.Cleanup(config.Close)
 	testkit.Must(t, config.Lead(ctx))
-	out.Catalog = &catalog.Catalog{Config: config, Group: group, Plugins: Plugins(nil)}
+	out.Catalog = &catalog.Catalog{Config: config, Group: group, Plugins: Plugins(nil), OwnTopics: []string{out.ConfigTopic, out.OffsetsTopic, out.StatusTopic}}
 	out.Offsets, err = topics.OpenOffsets(ctx, topic(out.OffsetsTopic))
 	testkit.Must(t, err)
 	t.Cleanup(out.Offsets.Close)
