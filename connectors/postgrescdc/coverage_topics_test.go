@@ -40,12 +40,13 @@ func TestOutdatedTopics(t *testing.T) {
 			p.Ledger = ""
 			s.stored, s.props["tombstones.on.delete"] = p.Value(), "false"
 		}},
-		"key columns":           {after: props{"message.key.columns": "public.a:id,v"}, want: "for keys"},
-		"operations":            {before: props{"skipped.operations": "d"}, after: props{"skipped.operations": "t"}, want: "for operations"},
-		"columns":               {before: props{"column.exclude.list": "public.a.v"}, after: props{"column.exclude.list": ""}, want: "for columns", repaired: true},
-		"deleted":               {do: deleteTopic, want: "was deleted", repaired: true},
-		"deleted while stopped": {do: func(s scene) { s.stop(); deleteTopic(s) }, want: "was deleted", repaired: true},
-		"new column":            {before: props{"column.exclude.list": ".*secret"}, do: func(s scene) { s.exec("ALTER TABLE a ADD secret text") }},
+		"key columns":              {after: props{"message.key.columns": "public.a:id,v"}, want: "for keys"},
+		"operations":               {before: props{"skipped.operations": "d"}, after: props{"skipped.operations": "t"}, want: "for operations"},
+		"columns":                  {before: props{"column.exclude.list": "public.a.v"}, after: props{"column.exclude.list": ""}, want: "for columns", repaired: true},
+		"deleted":                  {do: deleteTopic, want: "was deleted", repaired: true},
+		"deleted while stopped":    {do: func(s scene) { s.stop(); deleteTopic(s) }, want: "was deleted", repaired: true},
+		"moved to another cluster": {do: func(s scene) { s.stop(); deleteTopic(s); s.identity = "other/g-test-0" }},
+		"new column":               {before: props{"column.exclude.list": ".*secret"}, do: func(s scene) { s.exec("ALTER TABLE a ADD secret text") }},
 		"harmless": {after: props{
 			"max.batch.size": "7", "value.converter": "AvroConverter", "key.converter": "org.apache.kafka.connect.json.JsonConverter",
 			"key.converter.schemas.enable": "TRUE", "skipped.operations": "t", "column.exclude.list": "public.other.v", "table.include.list": "public.(a|empty|other)",

@@ -134,7 +134,7 @@ func (t *task) Start(ctx context.Context, c connect.SourceTaskContext) error {
 		return err
 	}
 	s.Format.NullSettings = settings.NullSettings(c.Config.Raw(), c.Converters)
-	s.Shape = s.ShapeOf(c.Config, c.Converters)
+	s.Shape = s.ShapeOf(c.Config, c.Converters, c.Identity)
 	t.s, t.log, t.worker, t.warnings = s, c.Log, c.Kafka, c.Warnings
 	t.keys, t.atLeastOnce, t.identity, t.owner = c.KeyConverter, c.AtLeastOnce, c.Identity, c.Confirm
 	t.earlierTopics = c.EarlierTopics

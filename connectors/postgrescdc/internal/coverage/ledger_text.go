@@ -41,7 +41,7 @@ func (l *Ledger) Text() string {
 		list(keys)
 	}
 	s := l.shape
-	list([]uint32{s.Topics, s.Keys, s.Values, s.Operations, s.KeyRules, s.ColumnRules})
+	list([]uint32{s.Topics, s.Keys, s.Values, s.Operations, s.KeyRules, s.ColumnRules, s.Writer})
 	return offset.Deflated(b)
 }
 
@@ -72,10 +72,10 @@ func ParseLedger(text string) (*Ledger, error) {
 	if len(r.rest) > 0 { // older versions end here
 		l.keys, l.values, l.topics = r.pairs(), r.pairs(), r.pairs()
 		s := r.list()
-		if len(s) != 6 {
+		if len(s) != 7 {
 			return nil, errLedger
 		}
-		l.shape = settings.Shape{Topics: s[0], Keys: s[1], Values: s[2], Operations: s[3], KeyRules: s[4], ColumnRules: s[5]}
+		l.shape = settings.Shape{Topics: s[0], Keys: s[1], Values: s[2], Operations: s[3], KeyRules: s[4], ColumnRules: s[5], Writer: s[6]}
 	}
 	if r.damaged {
 		return nil, errLedger

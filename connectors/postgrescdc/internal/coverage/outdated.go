@@ -73,7 +73,7 @@ func (c *comparison) enterShape(t *Table) {
 	topic := c.was.topics[t.ID]
 	if c.v.Topics != nil {
 		topic = c.v.Topics[t.ID]
-	} else if c.was.names[t.ID] != c.next.names[t.ID] || c.was.shape.Topics != c.next.shape.Topics {
+	} else if c.was.names[t.ID] != c.next.names[t.ID] || c.was.shape.Topics != c.next.shape.Topics || c.was.shape.Writer != c.next.shape.Writer {
 		topic = 0
 	}
 	if topic != 0 && !c.v.s.Topics.Routed {
@@ -106,6 +106,6 @@ func (c *comparison) outdated(t *Table) (why Outdated) {
 	add(OtherKeys, was.Keys != now.Keys || was.KeyRules != now.KeyRules && c.was.keys[t.ID] != t.keyShape)
 	add(OtherColumns, was.Values != now.Values || was.ColumnRules != now.ColumnRules && c.was.values[t.ID] != t.valueShape)
 	add(OtherOperations, was.Operations != now.Operations)
-	add(TopicDeleted, was.Topics == now.Topics && topic != 0 && c.next.topics[t.ID] != topic)
+	add(TopicDeleted, was.Topics == now.Topics && was.Writer == now.Writer && topic != 0 && c.next.topics[t.ID] != topic)
 	return why
 }

@@ -22,6 +22,8 @@ type Shape struct {
 	Topics, Keys, Values, Operations uint32
 	// KeyRules and ColumnRules concern the tables for which TableShape differs as well.
 	KeyRules, ColumnRules uint32
+	// Writer changes with the Kafka cluster. On another one, the copies of topics have other ids.
+	Writer uint32
 }
 
 // digest returns 0 for no parts. It has only 16 bits, so that it does not identify a salt.
@@ -34,7 +36,8 @@ func digest(parts []string) uint32 {
 }
 
 // ShapeOf returns the shape of the settings, which were parsed from c. worker has the converter settings of the worker.
-func (s *Settings) ShapeOf(c connect.Config, worker map[string]string) Shape {
+// identity is that of connect.SourceTaskContext.
+func (s *Settings) ShapeOf(c connect.Config, worker map[string]string, identity string) Shape {
 	props := c.Raw()
 	var topics, values, columnRules []string
 	keyRules := []string{s.Format.Decimal, s.Format.Time, s.Format.Binary, s.Format.Interval}
@@ -69,7 +72,7 @@ func (s *Settings) ShapeOf(c connect.Config, worker map[string]string) Shape {
 	}
 	f := s.Filter
 	operations := fmt.Sprint(f.Skips('c'), f.Skips('u'), f.Skips('d'), s.Format.Tombstones)
-	return Shape{digest(topics), digest(keys), digest(values), digest([]string{operations}), digest(keyRules), digest(columnRules)}
+	return Shape{digest(topics), digest(keys), digest(values), digest([]string{operations}), digest(keyRules), digest(columnRules), digest([]string{identity})}
 }
 
 // stepText describes a transform with its predicate, whatever their aliases are.

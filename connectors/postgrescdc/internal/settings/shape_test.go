@@ -17,7 +17,7 @@ func TestShape(t *testing.T) {
 		if errs = append(errs, others...); len(errs) > 0 {
 			t.Fatal(errs)
 		}
-		return s.ShapeOf(c, worker)
+		return s.ShapeOf(c, worker, "")
 	}
 	router := func(alias, class, to string) props {
 		return props{"transforms": alias, "transforms." + alias + ".type": class, "transforms." + alias + ".replacement": to}
