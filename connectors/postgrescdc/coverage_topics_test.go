@@ -46,6 +46,9 @@ func TestOutdatedTopics(t *testing.T) {
 		"deleted":                  {do: deleteTopic, want: "was deleted", repaired: true},
 		"deleted while stopped":    {do: func(s scene) { s.stop(); deleteTopic(s) }, want: "was deleted", repaired: true},
 		"moved to another cluster": {do: func(s scene) { s.stop(); deleteTopic(s); s.identity = "other/g-test-0" }},
+		"other primary key":        {do: func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id, v)") }, want: "the primary key"},
+		"renamed key column":       {do: func(s scene) { s.stop(); s.exec("ALTER TABLE a RENAME id TO nr") }, want: "the primary key"},
+		"same primary key":         {do: func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id)") }},
 		"new column":               {before: props{"column.exclude.list": ".*secret"}, do: func(s scene) { s.exec("ALTER TABLE a ADD secret text") }},
 		"harmless": {after: props{
 			"max.batch.size": "7", "value.converter": "AvroConverter", "key.converter": "org.apache.kafka.connect.json.JsonConverter",

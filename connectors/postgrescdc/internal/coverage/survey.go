@@ -78,7 +78,7 @@ type details struct {
 	// certainly created as a child.
 	Link     uint32
 	Attached bool
-	// Columns are the names of the columns, sorted, and KeyTypes those of the types in the primary key.
+	// Columns are the names of the columns, sorted, and KeyTypes the columns of the primary key, as "name type".
 	Columns, KeyTypes []string
 }
 
@@ -99,7 +99,7 @@ const detailsSQL = `SELECT c.oid, k.indisprimary IS NOT NULL AS primary, coalesc
  coalesce(NOT (h.xmin = b.xmin AND h.cmin::text::bigint <= b.cmin::text::bigint + 1
   + EXISTS (SELECT FROM pg_catalog.pg_attrdef d WHERE d.adrelid = c.oid AND d.xmin = b.xmin AND d.cmin::text::bigint < h.cmin::text::bigint)::int), false) AS attached,
  ARRAY(SELECT a.attname::text FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attname) AS columns,
- ARRAY(SELECT ty.typname::text FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type ty ON ty.oid = a.atttypid
+ ARRAY(SELECT a.attname || ' ' || ty.typname FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type ty ON ty.oid = a.atttypid
   WHERE a.attrelid = c.oid AND a.attnum = ANY (k.indkey::int2[]) ORDER BY a.attnum) AS keytypes
  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_type y ON y.oid = c.reltype JOIN pg_catalog.pg_attribute b ON b.attrelid = c.oid AND b.attnum = -1
  LEFT JOIN pg_catalog.pg_index k ON k.indrelid = c.oid AND k.indisprimary AND (k.indisvalid OR c.relkind = 'p')

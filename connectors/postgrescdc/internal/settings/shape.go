@@ -105,11 +105,14 @@ func keyFormat(props, worker map[string]string) []string {
 }
 
 // TableShape returns digests of what the rules for keys and for columns do to a table; 0 for nothing. keyTypes are
-// the names of the types in its primary key.
+// the columns of its primary key, as "name type". Unless a rule replaces that key, the upper half of key is its digest.
 func (s *Settings) TableShape(n postgres.TableName, columns, keyTypes []string) (key, value uint32) {
 	keys := s.Filter.KeyColumns(n.Schema, n.Table, columns)
-	for _, name := range keyTypes {
-		switch name {
+	if len(keys) == 0 {
+		key = digest(keyTypes) << 16
+	}
+	for _, column := range keyTypes {
+		switch column[strings.LastIndexByte(column, ' ')+1:] {
 		case "numeric", "money":
 			keys = append(keys, s.Format.Decimal)
 		case "date", "time", "timestamp":
@@ -121,7 +124,7 @@ func (s *Settings) TableShape(n postgres.TableName, columns, keyTypes []string) 
 		}
 	}
 	if s.Shape.ColumnRules == 0 {
-		return digest(keys), 0
+		return key | digest(keys), 0
 	}
 	var effects []string
 	for _, c := range columns {
@@ -131,5 +134,5 @@ func (s *Settings) TableShape(n postgres.TableName, columns, keyTypes []string) 
 			effects = append(effects, c, rule.Key)
 		}
 	}
-	return digest(keys), digest(effects)
+	return key | digest(keys), digest(effects)
 }
