@@ -170,16 +170,15 @@ func TestUsersReachTheTopicsOfTheirConnectorsOnly(t *testing.T) {
 	}
 	g.Produce(in, harness.Record{Value: "no number"})
 	g.Produce(foreign, harness.Record{Value: "private"})
-	for name, c := range map[string][2]string{"dev-own": {own, "false"}, "dev-shared": {shared, "true"}, "billing": {shared, "true"}, "dev-names": {foreign, "true"}, "dev-status": {g.Name("status"), "true"}} {
-		topic := in
-		if name == "dev-status" {
-			topic = g.Name("empty")
-		}
+	for name, c := range map[string][2]string{"dev-own": {own, "false"}, "dev-shared": {shared, "true"}, "billing": {shared, "true"}, "dev-names": {foreign, "true"}} {
 		g.Create(name, harness.Config{
-			"connector.class": "FileStreamSink", "topics": topic, "file": filepath.Join(g.Dir, name), "key.converter": "StringConverter", "value.converter": "IntegerConverter", "errors.tolerance": "all",
+			"connector.class": "FileStreamSink", "topics": in, "file": filepath.Join(g.Dir, name), "key.converter": "StringConverter", "value.converter": "IntegerConverter", "errors.tolerance": "all",
 			"errors.deadletterqueue.topic.name": c[0], "errors.deadletterqueue.context.headers.enable": c[1],
 		})
 	}
+	g.Must(400, "PUT", "/connectors/dev-status/config", harness.Config{
+		"connector.class": "FileStreamSink", "topics": in, "file": filepath.Join(g.Dir, "status"), "errors.deadletterqueue.topic.name": g.Name("status"),
+	})
 	numbers := filepath.Join(g.Dir, "numbers")
 	jobs.AppendNumbers(t, numbers, 1, 1)
 	g.Create("dev-sum", jobs.SumConfig(numbers, g.Name("sums")))
