@@ -29,6 +29,7 @@ func TestWarningsLastAsLongAsTheirCause(t *testing.T) {
 	w := newWorld(t, signalDDL+"; CREATE TABLE a (id int PRIMARY KEY, card text); CREATE TABLE beats (id int PRIMARY KEY)", map[string]string{
 		"snapshot.mode": "no_data", "slot.retry.delay.ms": "100", "column.exclude.list": "public.a.card", "signal.data.collection": "public.signals",
 		"heartbeat.interval.ms": "50", "heartbeat.action.query": "SELECT FROM beats",
+		"table.exclude.list":      "public.(beats|other)", // a check between the two renames would find a gap
 		"signal.enabled.channels": "source,file", "signal.file": file, "signal.poll.interval.ms": "10",
 	})
 	r := w.watched()

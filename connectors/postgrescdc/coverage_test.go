@@ -429,9 +429,11 @@ func TestSnapshotThatFails(t *testing.T) {
 				s.then("")
 				s.has("b", "1=1", connect.CoverageChanges)
 				s.warns(warnSnapshotFailed, "public.a")
-				if running, _ := metric(s.task, "snapshot_running"); running != 0 {
-					t.Error("snapshot_running stays 1")
-				}
+				s.eventually("snapshot_running is 0", func() bool { // from the poll after the last row on
+					s.then("")
+					running, _ := metric(s.task, "snapshot_running")
+					return running == 0
+				})
 				s.send(offset.SignalExecute, fmt.Sprintf(request, "a", "id > 1"))
 				if s.then(""); len(s.warnings.List()) > 0 {
 					t.Errorf("warnings remain: %v", s.warnings.List())
