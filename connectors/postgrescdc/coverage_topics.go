@@ -47,3 +47,9 @@ func outdate(p *offset.Offset, all map[string]coverage.Outdated, name string, wh
 	}
 	all[name] |= why
 }
+
+// keysDiffer enters what the stream has found out about the keys of a table, since its own warnings end with the task.
+func (t *task) keysDiffer(name string) {
+	p := &t.emitter.Offset
+	p.Lacking, t.urgent = p.Lacking.WithOutdated(func(all map[string]coverage.Outdated) { all[name] |= coverage.OtherKeys }), true
+}

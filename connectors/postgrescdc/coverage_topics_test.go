@@ -48,8 +48,15 @@ func TestOutdatedTopics(t *testing.T) {
 		"moved to another cluster": {do: func(s scene) { s.stop(); deleteTopic(s); s.identity = "other/g-test-0" }},
 		"other primary key":        {do: func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id, v)") }, want: "the primary key"},
 		"renamed key column":       {do: func(s scene) { s.stop(); s.exec("ALTER TABLE a RENAME id TO nr") }, want: "the primary key"},
-		"same primary key":         {do: func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id)") }},
-		"new column":               {before: props{"column.exclude.list": ".*secret"}, do: func(s scene) { s.exec("ALTER TABLE a ADD secret text") }},
+		"no primary key":           {do: func(s scene) { s.exec("ALTER TABLE a REPLICA IDENTITY FULL, DROP CONSTRAINT a_pkey") }, want: "the primary key"},
+		"primary key outside the identity": {do: func(s scene) {
+			s.exec("ALTER TABLE a ALTER v SET NOT NULL; CREATE UNIQUE INDEX i ON a (v); ALTER TABLE a REPLICA IDENTITY USING INDEX i; UPDATE a SET id = 50 WHERE id = 1")
+		}, want: "the replica identity"},
+		"primary key changed and restored": {do: func(s scene) {
+			s.exec("UPDATE a SET v = v; ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (v); DELETE FROM a WHERE id = 1; ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id)")
+		}, want: "the primary key"},
+		"same primary key": {do: func(s scene) { s.exec("ALTER TABLE a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (id)") }},
+		"new column":       {before: props{"column.exclude.list": ".*secret"}, do: func(s scene) { s.exec("ALTER TABLE a ADD secret text") }},
 		"harmless": {after: props{
 			"max.batch.size": "7", "value.converter": "AvroConverter", "key.converter": "org.apache.kafka.connect.json.JsonConverter",
 			"key.converter.schemas.enable": "TRUE", "skipped.operations": "t", "column.exclude.list": "public.other.v", "table.include.list": "public.(a|empty|other)",

@@ -188,6 +188,7 @@ func (t *task) prepare(ctx context.Context, c connect.SourceTaskContext, stored 
 		return err
 	}
 	t.emitter = event.NewEmitter(t.s, c, types, t.openCatalog)
+	t.emitter.Relations.KeysDiffer = t.keysDiffer
 	t.decoder = event.NewDecoder(t.emitter)
 	tables, err := server.CapturedTables(ctx, t.s, conn.PgConn())
 	if err == nil {

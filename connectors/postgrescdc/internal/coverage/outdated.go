@@ -29,7 +29,7 @@ const (
 // outdatedCauses are in the order of the bits.
 var outdatedCauses = []string{
 	"the settings for topics have changed (routing transforms, topic.delimiter), so earlier rows may be in another topic",
-	"the primary key or the settings for keys have changed (key.converter, message.key.columns, transforms, the modes of the key's types), so updates and deletes may not replace earlier records",
+	"the primary key, the replica identity or the settings for keys have changed (key.converter, message.key.columns, transforms, the modes of the key's types), so updates and deletes may not replace earlier records",
 	"the settings for columns have changed (column lists, masks, transforms of values), so earlier records may have other columns or values",
 	"the settings for operations have changed (skipped.operations, tombstones.on.delete), so changes or tombstones may be missing",
 	"the topic was deleted, and with it the earlier records",
@@ -80,7 +80,7 @@ func (c *comparison) enterShape(t *Table) {
 		c.next.topics[t.ID] = topic
 	}
 	key := t.keyShape
-	if len(t.KeyTypes) == 0 { // the next primary key is compared with the last one
+	if len(t.KeyTypes) == 0 && t.Identity != 'f' { // deletes are withdrawn; the next primary key is compared with the last one
 		key |= c.was.keys[t.ID] &^ 0xffff
 	}
 	if key != 0 {
@@ -109,7 +109,7 @@ func (c *comparison) outdated(t *Table) (why Outdated) {
 	add(OtherTopic, was.Topics != now.Topics)
 	add(OtherKeys, was.Keys != now.Keys || was.KeyRules != now.KeyRules && uint16(c.was.keys[t.ID]) != uint16(t.keyShape))
 	primary := c.was.keys[t.ID] >> 16
-	add(OtherKeys, primary != 0 && t.keyShape>>16 != 0 && primary != t.keyShape>>16)
+	add(OtherKeys, primary != 0 && primary != c.next.keys[t.ID]>>16 && (t.keyShape>>16 != 0 || len(t.KeyTypes) == 0))
 	add(OtherColumns, was.Values != now.Values || was.ColumnRules != now.ColumnRules && c.was.values[t.ID] != t.valueShape)
 	add(OtherOperations, was.Operations != now.Operations)
 	add(TopicDeleted, was.Topics == now.Topics && was.Writer == now.Writer && topic != 0 && c.next.topics[t.ID] != topic)

@@ -38,6 +38,8 @@ type Relations struct {
 	// Warnings may be nil. warned has the current messages of each table by kind.
 	Warnings *connect.Warnings
 	warned   map[string]map[string]string
+	// KeysDiffer is called with the name of a table whose next records may not replace its earlier ones. It may be nil.
+	KeysDiffer func(table string)
 }
 
 // NewRelations returns Relations without plans. open returns the connection for catalog queries.
@@ -115,7 +117,10 @@ func (rs *Relations) Observe(ctx context.Context, r Relation, xid uint32, commit
 		if r.Parent == 0 || rs.warned[next.Name] == nil { // a member says less about its table than the table itself
 			rs.Warn(next)
 		}
-		rs.warnKeyChanged(old, next)
+		unsent := r.Identity == 'i' && !next.CustomKey && rs.warned[next.Name][WarnKeyUnsent] != ""
+		if changed := rs.warnKeyChanged(old, next); (changed || unsent) && rs.KeysDiffer != nil {
+			rs.KeysDiffer(next.Name)
+		}
 	}
 	rs.Plans[r.ID].Unconfirmed = commit < rs.baseline.at && (commit != 0 || old != nil && old.Unconfirmed)
 	return nil

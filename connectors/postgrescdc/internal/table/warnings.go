@@ -188,9 +188,9 @@ func (rs *Relations) Warn(t *Plan) {
 // warnKeyChanged warns that rows have a different key than in earlier records: log compaction and
 // consumers that keep the latest record of each key keep the old ones forever. With Avro even a new
 // enum label changes the key, since keys contain the ID of their schema.
-func (rs *Relations) warnKeyChanged(old, now *Plan) {
+func (rs *Relations) warnKeyChanged(old, now *Plan) (changed bool) {
 	if old == nil || old.KeySchema == nil || now.SignalTable || now.KeySchema != nil && old.KeySchema.Equal(now.KeySchema) {
-		return
+		return false
 	}
 	was, is := rs.Planner.keyText(old), rs.Planner.keyText(now)
 	what := "changed with the table from " + was + " to " + is
@@ -199,6 +199,7 @@ func (rs *Relations) warnKeyChanged(old, now *Plan) {
 	}
 	rs.Warnings.Add(WarnKeyChanged, now.Name, "the key of the records of "+now.Name+" "+what+
 		": records with the old key remain in the topic. To get rid of them, take a new snapshot into a new topic", 1)
+	return was != is
 }
 
 // keyText lists the key columns with their types.
