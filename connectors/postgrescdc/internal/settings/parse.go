@@ -157,6 +157,10 @@ func (p *parser) publication() PublicationSettings {
 	if name := c.String("publication.name"); name == "" || len(name) > 63 {
 		p.fail("publication.name", "must be 1 to 63 bytes long", "")
 	}
+	if strings.HasSuffix(c.String("publication.name"), InsertsName("")) && p.choice(autocreateModes) != "disabled" {
+		p.fail("publication.name", "names that end with _inserts are those of the insert-only publications of connectors, which must not publish updates",
+			"choose another name, or set publication.autocreate.mode=disabled for a publication of your own")
+	}
 	if c.Millis(KeyCheckInterval) < 10*time.Millisecond {
 		p.fail(KeyCheckInterval, "must be at least 10", "")
 	}

@@ -158,6 +158,7 @@ func TestErrorsMatchDebezium(t *testing.T) {
 		{"client of signals", []string{"signal.enabled.channels", "kafka", "signal.consumer.security.protocol", "TLS"}, []string{"signal.consumer.security.protocol: "}},
 		{"two signal tables", []string{"signal.data.collection", "public.a,public.b"}, []string{"signal.data.collection: "}},
 		{"builtin", []string{"table.ignore.builtin", "false"}, []string{"table.ignore.builtin: "}},
+		{"insert-only publication of another connector", []string{"publication.name", "c_inserts"}, []string{"publication.name: "}},
 		{"publication name", []string{"publication.name", ""}, []string{"publication.name: "}},
 		{"long slot name", []string{"slot.name", strings.Repeat("a", 64)}, []string{"slot.name: "}},
 		{"option without value", []string{"slot.stream.params", "origin"}, []string{"slot.stream.params: The 'slot.stream.params' value is invalid: 'origin' is not of the form name=value"}},
